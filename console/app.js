@@ -1,6 +1,8 @@
 // Starts the page and shows what its address names. All modules load at the start, so that a node may die afterwards.
 
-import { connection, get, path } from './lib/api.js'
+import { connection, get, path, pause } from './lib/api.js'
+import { watchStatus } from './lib/banner.js'
+import { surveyBusiness } from './lib/business.js'
 import * as cluster from './pages/cluster.js'
 import { count, h, name } from './lib/dom.js'
 import { bind, showKeys } from './lib/keys.js'
@@ -70,6 +72,9 @@ async function route() {
     if (page && !may('analyst') && !viewersPages.includes(page))
       throw Object.assign(new Error('This page takes the role "analyst".'), { status: 403 })
     main.focus({ preventScroll: true })
+    // While PostgreSQL is away, the page of the cluster must still open.
+    await Promise.race([surveyBusiness(), pause(2000)])
+    signal.throwIfAborted()
     await pages[page || start].show(main, { page, id, query: new URLSearchParams(query), signal })
   } catch (error) {
     if (signal.aborted) return
@@ -133,7 +138,10 @@ addEventListener('beforeunload', event => {
 document.querySelector('#skip').onclick = () => main.focus()
 document.querySelector('#help').onclick = showKeys
 document.querySelector('#logout').onclick = () => logOut().catch(({ message }) => notify(message, { isError: true }))
-bind({ '?': ['Show this list', showKeys] }, new AbortController().signal)
+bind(
+  { '?': ['Show this list', showKeys], s: ['Search', () => document.querySelector('#search input').focus()] },
+  new AbortController().signal,
+)
 
 await finishSignOn()
 adopt(await get('/console/session'))
@@ -150,5 +158,6 @@ document.querySelector('#nav').append(
     ),
   ),
 )
+watchStatus(document.querySelector('#status'))
 addEventListener('hashchange', route)
 route()

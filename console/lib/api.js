@@ -36,6 +36,8 @@ export const pause = (milliseconds, signal) =>
  * `repeat`: the change has its effect once, however often it is sent.
  * `expected`: statuses that the caller deals with. They are thrown at once, and are no trouble with the connection.
  * `node`: the URL of the node that is asked, once. Only `redoubt console` can choose one: see `session.local`.
+ *
+ * @type {(method: string, path: string, options?: object) => Promise<{ status: number, data: any }>}
  */
 export async function call(method, path, { query = {}, body, headers = {}, signal, repeat, expected = [], node } = {}) {
   const parameters = new URLSearchParams(Object.entries(query).filter(([, value]) => (value ?? '') !== ''))

@@ -4,7 +4,7 @@ import { figure } from './chart.js'
 import { number, svg } from './dom.js'
 
 const edge = { left: 44, right: 2, top: 8, bottom: 20 }
-const height = 130
+const height = 320
 
 const minute = 60
 const hour = 60 * minute

@@ -1,14 +1,14 @@
 // Blocks by hand. A kind is user, device, ip, network, merchant or fields.NAME.
 
 import { get, once, path } from './api.js'
-import { count, h, loaded, name, number, sheet, table, time } from './dom.js'
+import { count, h, loaded, name, number, sheet, shortID, table, time } from './dom.js'
+import { choice, field } from './forms.js'
 import { ask, change, notify } from './messages.js'
+import { reach } from './reach.js'
 import { isSupervisor, may } from './session.js'
 
 const nouns = { user: 'customer', device: 'device', ip: 'IP address', network: 'network', merchant: 'payee' }
 const noun = kind => nouns[kind] ?? kind.slice('fields.'.length)
-const textOf = value => String(value?.rawJSON ?? value ?? '')
-const usualReason = 'Suspected fraud'
 
 /** The buttons of a page share one request. */
 let setting
@@ -23,48 +23,79 @@ export async function mayBlock() {
   return (await setting).analysts_may_block === true
 }
 
-/** Says what came of it. Returns the answer, or null if the value is not blocked. */
-export async function block(kind, value, { reason = usualReason, days = 7 } = {}) {
-  const answer = await change('POST', '/blocks', { kind, value: textOf(value), reason, days }, once())
-  const span = answer?.changed ? count(days, 'day') : 'longer already'
-  if (answer) notify([`The ${noun(kind)} `, name(textOf(value)), ` is blocked for ${span}.`])
-  return answer
+/** Blocks what `blockChoices` has confirmed. Returns a sentence for each value, and whether any is blocked. */
+export async function block({ offers, reason, days }) {
+  const sentences = []
+  let hasBlocked = false
+  for (const { kind, value, noun } of offers) {
+    const answer = await change('POST', '/blocks', { kind, value, reason, days }, once())
+    const span = answer?.changed ? count(days, 'day') : 'longer already'
+    sentences.push([` The ${noun} `, shortID(value), answer ? ` is blocked for ${span}.` : ' is not blocked yet.'])
+    hasBlocked ||= Boolean(answer)
+  }
+  return { sentences, hasBlocked }
 }
 
-/** As `block`, after a dialog in which Enter takes the defaults. */
-export async function askToBlock(kind, value, reason = usualReason) {
-  const why = h('input', { value: reason, required: true, maxlength: 256 })
-  const days = h('input', { type: 'number', value: 7, min: 1, max: 3650, required: true })
-  const what = { merchant: 'payment and payout to', network: 'event from' }[kind] ?? 'payment with'
-  const content = [
-    h('p', null, `Every ${what} `, name(textOf(value)), ' will be blocked, whatever the rules say.'),
-    h('label', null, 'Reason', why),
-    h('label', null, 'Days', days),
-  ]
-  const answer = await ask(`Block this ${noun(kind)}?`, content, [['block', 'Block']])
-  return answer && block(kind, value, { reason: why.value, days: days.valueAsNumber })
+/**
+ * The part of a dialog that chooses among values to block. Each chosen one says what it would have stopped.
+ *
+ * `confirm` asks again if that is many. It resolves to the argument of `block`, or to null.
+ */
+export function blockChoices(offers, { first = offers[0], reason = 'Suspected fraud', frauds = new Set() } = {}) {
+  const counts = new Map()
+  const rows = offers.map(offer => {
+    const result = h('small', { role: 'status' })
+    const box = h('input', { type: 'checkbox', checked: offer === first, onchange: countOnce })
+    async function countOnce() {
+      if (!box.checked || counts.has(offer)) return
+      result.textContent = 'Counting what it would have stopped …'
+      counts.set(offer, reach(offer, frauds))
+      const { text, isMany } = await counts.get(offer)
+      result.replaceChildren(h('span', { class: isMany ? 'bad' : null }, text))
+    }
+    countOnce()
+    const label = h('label', null, box, ` Block the ${offer.noun} `, shortID(offer.value))
+    return { offer, box, element: h('div', { class: 'offer' }, label, result) }
+  })
+  const periods = Object.fromEntries([1, 7, 30, 90, 365, 3650].map(days => [days, count(days, 'day')]))
+  const days = choice('Block for', 'days', periods, '7')
+  const why = field('Reason', 'reason', { value: reason, maxlength: 200, required: true })
+
+  async function confirm() {
+    const chosen = rows.filter(({ box }) => box.checked).map(({ offer }) => offer)
+    for (const offer of chosen) {
+      const { text, isMany } = await counts.get(offer)
+      if (!isMany) continue
+      const title = [`Really block the ${offer.noun} `, shortID(offer.value), '?']
+      const content = h('p', null, text, ' A block stops honest customers too, whatever the rules say.')
+      if (!(await ask(title, content, [['yes', 'Block anyway', 'danger']]))) return null
+    }
+    return { offers: chosen, days: Number(days.control.value), reason: why.control.value }
+  }
+  return { content: [rows.map(({ element }) => element), days, why], confirm }
+}
+
+async function askToBlock(offers) {
+  const { content, confirm } = blockChoices(offers)
+  const text = h('p', null, 'Later payments are refused, whatever the rules say. Earlier orders stay as they are.')
+  const blocks = (await ask('Block', [text, content], [['block', 'Block']])) && (await confirm())
+  if (!blocks) return
+  if (!blocks.offers.length) return notify('Nothing was chosen, so nothing is blocked.', { isError: true })
+  const { sentences, hasBlocked } = await block(blocks)
+  // Else a message says why already.
+  if (hasBlocked) notify(sentences)
 }
 
 /** Hidden from people who may not block. */
-export function blockButton(kind, value, { reason, label } = {}) {
-  if (!textOf(value)) return null
-  const button = h(
-    'button',
-    {
-      type: 'button',
-      class: label ? null : 'plain',
-      hidden: true,
-      'aria-label': `${label ?? `Block the ${noun(kind)}`} ${textOf(value)}`,
-      onclick: () => askToBlock(kind, value, reason),
-    },
-    label ?? 'Block',
-  )
-  mayBlock().then(isAllowed => button.toggleAttribute('hidden', !isAllowed))
+export function blockButton(offers, label = 'Block …', longLabel = label) {
+  const onclick = () => askToBlock(offers)
+  const button = h('button', { type: 'button', hidden: true, 'aria-label': longLabel, onclick }, label)
+  mayBlock().then(isAllowed => button.toggleAttribute('hidden', !isAllowed || !offers.length))
   return button
 }
 
 /** As `blockButton`, and until when the value is blocked. */
-export function blockState(kind, value, signal, options) {
+export function blockState(kind, value, signal, label = 'Block …') {
   const state = h('span')
   const tag = ({ until }) => h('span', { class: 'tag block' }, 'blocked until ', time(until))
   const load = async () => {
@@ -73,7 +104,12 @@ export function blockState(kind, value, signal, options) {
   }
   document.addEventListener('changed', load, { signal })
   load()
-  return h('span', null, state, blockButton(kind, value, options))
+  return h(
+    'span',
+    null,
+    state,
+    blockButton([{ kind, value, noun: noun(kind) }], label, `Block the ${noun(kind)} ${value}`),
+  )
 }
 
 export function blockSettingPanel(signal) {
@@ -100,7 +136,7 @@ async function lift({ id, kind, value }) {
 /** The blocks in force, for the page of the lists. */
 export function blocksPanel(offset, signal) {
   const row = one => [
-    [`${noun(one.kind)} `, name(one.value)],
+    [`${noun(one.kind)} `, shortID(one.value)],
     name(one.reason),
     time(one.until),
     name(one.blocked_by),

@@ -2,11 +2,10 @@
 
 import { get } from './api.js'
 import { blockState } from './block.js'
-import { blockKind, lacksCases, sums, ties, tiesOf, wholeCase } from './cases.js'
-import { count, facts, h, keyFigures, loaded, name, number, replace, table, time } from './dom.js'
+import { blockKind, sums, ties, tiesOf, wholeCase } from './cases.js'
+import { count, facts, h, loaded, name, number, replace, table, time } from './dom.js'
 import { fieldLink, link, paymentTable } from './payments.js'
-import { strongest } from './reasons.js'
-import { changes } from './reviews.js'
+import { changes, stateNames } from './reviews.js'
 
 /** How many rows each table has at first, and with each "Show more". */
 const lengths = [5, 100, 1000]
@@ -24,15 +23,11 @@ function figures(item, blockOf) {
     )
   const more = summary.link_count - summary.links.length
   return [
-    keyFigures(
-      ['Customers', number(summary.customer_count)],
-      ['Blocked', number(summary.blocked_count), h('small', null, ` of ${number(summary.alert_count)}`)],
-      ['Expected loss', number(Math.round(summary.expected_loss_eur)), h('small', null, ' EUR, if all were approved')],
-    ),
     facts(
+      ['Blocked', `${number(summary.blocked_count)} of ${number(summary.alert_count)}`],
+      ['Expected loss if all went through', `${number(Math.round(summary.expected_loss_eur))} EUR`],
       ['First', time(summary.first_at)],
       ['Last', time(summary.last_at)],
-      ['Strongest reason', strongest(item.transaction)],
     ),
     h('h3', null, 'What links the alerts'),
     h(
@@ -67,7 +62,7 @@ export function contents(item, signal) {
       'div',
       { hidden: !all },
       h('h3', null, title),
-      paymentTable(title, list, { without: common(list) }),
+      paymentTable(title, list, { without: common(list), isBrief: true }),
       all > list.length &&
         h(
           'p',
@@ -105,14 +100,11 @@ export function casesWith(conditions, signal) {
     h('a', { href: `#/cases/${one.id}` }, time(one.first_at)),
     number(one.alert_count),
     sums(one.amounts),
-    one.state,
+    stateNames[one.state] ?? one.state,
   ]
-  const load = () =>
-    get('/cases', { ...conditions, sort: 'newest', limit: 8 }, signal).catch(problem =>
-      lacksCases(problem) ? { total: 0 } : Promise.reject(problem),
-    )
+  const load = () => get('/cases', { ...conditions, sort: 'newest', limit: 8 }, signal)
   return loaded(signal, load, ({ cases, total }) => [
     total ? table('Cases', ['Since', 'Alerts', 'Amount', 'State'], cases.map(row)) : h('p', null, 'No cases.'),
-    total > cases?.length && h('p', { class: 'quiet' }, `The newest ${cases.length} of ${number(total)}.`),
+    total > cases.length && h('p', { class: 'quiet' }, `The newest ${cases.length} of ${number(total)}.`),
   ])
 }

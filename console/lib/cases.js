@@ -15,9 +15,6 @@ export function itemOf(summary) {
 /** With its first alerts and payments, and the scope of a review. */
 export const wholeCase = (id, limit, signal) => get(path`/cases/${id}`, { limit, consistency: 'linearizable' }, signal)
 
-/** A cluster has cases from version 0.3 on. */
-export const lacksCases = problem => problem.type === 'upgrade-not-finished' || problem.status === 404
-
 export const sums = amounts => amounts.map(amount).join(' + ')
 
 export const alertsIn = items =>
@@ -44,8 +41,8 @@ export const ties = {
   network: { noun: 'network', block: 'network', of: payment => networkOf(payment.ip) },
 }
 
-/** The kind of block for one of `tiesOf`. A node of version 0.3 names no field, and links only by `card`. */
-export const blockKind = ({ kind, field = kind }) => ties[kind].block ?? `fields.${field}`
+/** The kind of block for one of `tiesOf`. */
+export const blockKind = ({ kind, field }) => ties[kind].block ?? `fields.${field}`
 
 /** What links a case, or what could link an alert: { kind, value } of each, and the `field` if it is an own one. */
 export const tiesOf = ({ summary, transaction }) =>
@@ -59,3 +56,7 @@ export const tiesOf = ({ summary, transaction }) =>
         },
     )
     .filter(({ kind, value }) => value && (summary || kind !== 'network'))
+
+/** The same as values to block. */
+export const blockOffers = item =>
+  tiesOf(item).map(tie => ({ kind: blockKind(tie), value: tie.value, noun: ties[tie.kind].noun, alerts: tie.alerts }))

@@ -44,7 +44,7 @@ export function complete(editor) {
     if (list.hidden) return
     const [at, box] = [editor.cursor(), element.getBoundingClientRect()]
     if (at.bottom < box.top || at.top > box.bottom + 20) return close()
-    const isLow = at.top > box.top + box.height / 2
+    const isLow = !editor.isCondition && at.top > box.top + box.height / 2
     list.style.top = `${(isLow ? at.top - list.offsetHeight - 2 : at.bottom + 2) - box.top}px`
     list.style.left = `clamp(0px, ${at.left - box.left}px, 100% - ${list.offsetWidth}px)`
   }
@@ -69,7 +69,8 @@ export function complete(editor) {
   }
 
   function offer(isAsked) {
-    ;[typed, found] = candidates(text.value.slice(0, text.selectionStart), [...editor.words.values()], isAsked)
+    const before = (editor.isCondition ? 'when: ' : '') + text.value.slice(0, text.selectionStart)
+    ;[typed, found] = candidates(before, [...editor.words.values()], isAsked)
     show(0)
   }
 

@@ -1,20 +1,9 @@
-// What is known about a payment's customer, merchant, device and IP address.
+// What is known about a customer or a merchant.
 
 import { get, path } from './api.js'
 import { timeline } from './chart.js'
-import { amount, count, date, facts, h, loaded, name, number, time } from './dom.js'
-import {
-  customerOf,
-  isPayment,
-  isSuspicious,
-  kinds,
-  link,
-  merchantOf,
-  nounFor,
-  payments,
-  paymentTable,
-  summary,
-} from './payments.js'
+import { amount, count, date, facts, fold, h, loaded, number } from './dom.js'
+import { customerOf, isFraud, isPayment, payments, paymentTable } from './payments.js'
 import { changes, isDecided, perform } from './reviews.js'
 
 const customerFacts = profile =>
@@ -26,10 +15,13 @@ const customerFacts = profile =>
       h('strong', { class: 'bad' }, number(profile.received_frauds)),
     ],
     ['Usual amount', profile.mean_amount_eur > 0 && `about ${number(Math.round(profile.mean_amount_eur))} EUR`],
-    ['Largest payment', profile.largest_amount_eur > 0 && `about ${number(Math.round(profile.largest_amount_eur))} EUR`],
+    [
+      'Largest payment',
+      profile.largest_amount_eur > 0 && `about ${number(Math.round(profile.largest_amount_eur))} EUR`,
+    ],
     ['First payment', profile.first_payment_at && date(profile.first_payment_at)],
     ['Last payment', profile.last_payment_at && date(profile.last_payment_at)],
-    ['Merchants', profile.merchants > 0 && number(profile.merchants)],
+    ['Merchants', profile.merchants > 1 && number(profile.merchants)],
     ['Devices', profile.devices > 0 && number(profile.devices)],
     ['Countries', profile.countries.join(', ') || null],
     ['Currencies', profile.currencies.join(', ') || null],
@@ -73,52 +65,43 @@ function habits(earlier, isCut) {
   const tally = list => list.map(([key, { length }]) => `${key} (${length})`).join(', ') || null
   const currencies = groups(payment => payment.currency)
   const amounts = currencies.map(([, list]) => list.toSorted((a, b) => a.amount - b.amount))
-  const frauds = earlier.filter(payment => payment.label?.label === 'fraud').length
+  const frauds = earlier.filter(isFraud).length
+  const merchants = groups(payment => payment.merchant_id || payment.merchant).length
   return [
-    h('h4', null, `The ${isCut ? 'last ' : ''}${count(earlier.length, 'payment')} before this one`),
+    h('h3', null, `The ${isCut ? 'last ' : ''}${count(earlier.length, 'payment')} before this one`),
     facts(
       ['Since', date(earlier.at(-1).occurred_at)],
       ['Known frauds', frauds ? h('strong', { class: 'bad' }, frauds) : '0'],
       ['Median', amount(amounts[0][(amounts[0].length - 1) >> 1])],
       ['Largest', amounts.map(list => amount(list.at(-1))).join(', ')],
-      ['Merchants', groups(payment => payment.merchant_id || payment.merchant).length],
-      ['Devices', groups(payment => payment.device_id).length],
+      ['Merchants', merchants > 1 && merchants],
+      ['Devices', groups(payment => payment.device_id).length || null],
       ['Countries', tally(groups(payment => payment.country))],
-      ['Currencies', tally(currencies)],
+      ['Currencies', currencies.length > 1 && tally(currencies)],
     ),
   ]
 }
 
-/** `elsewhere` gets the place and time of the last payment from another country. */
-export function customer(alert, signal, elsewhere) {
-  const payment = alert.transaction
-  if (!payment.user_id) return [h('h3', null, 'Guest'), guestNote()]
-  return h(
-    'section',
-    { id: 'customer', 'aria-labelledby': 'customer-title' },
-    h('h3', { id: 'customer-title' }, 'Customer ', link('customers', payment.user_id)),
-    loaded(
-      signal,
-      () => paymentsAround(payment, signal),
-      ({ transactions, next_cursor }) => {
-        // The latest before the payment, and those that came after it.
-        const place = transactions.findIndex(other => other.transaction_id === payment.transaction_id)
-        const near = transactions.slice(Math.max(0, place - 3), Math.max(0, place - 3) + 8)
-        const earlier = transactions.slice(place + 1).filter(isPayment)
-        const abroad = earlier.find(({ country }) => country && country !== payment.country)
-        if (abroad) elsewhere.replaceChildren(' (', name(abroad.country), ', ', time(abroad.occurred_at), ')')
-        return [
-          habits(earlier, Boolean(next_cursor)),
-          timeline(transactions, payment.transaction_id),
+/** The customer's habits before this payment, and the payments around it. */
+export const history = (payment, signal) =>
+  loaded(
+    signal,
+    () => paymentsAround(payment, signal),
+    ({ transactions, next_cursor }) => {
+      const place = transactions.findIndex(other => other.transaction_id === payment.transaction_id)
+      const near = transactions.slice(Math.max(0, place - 3), Math.max(0, place - 3) + 8)
+      return [
+        habits(transactions.slice(place + 1).filter(isPayment), Boolean(next_cursor)),
+        timeline(transactions, payment.transaction_id),
+        near.length > 1 &&
           paymentTable('Payments of the customer around this one', near, {
             without: 'customer',
             current: payment.transaction_id,
+            isBrief: true,
           }),
-        ]
-      },
-    ),
+      ]
+    },
   )
-}
 
 /** The newest 100 payments of the customer, or those up to this one if it is not among the newest 20. */
 async function paymentsAround(payment, signal) {
@@ -141,7 +124,7 @@ export function otherAlerts(customer, signal, alert) {
       h(
         'button',
         { type: 'button', onclick: () => perform(action, all) },
-        `${action === 'confirm' ? 'Confirm fraud' : 'Dismiss'}${all.length > 1 ? ` for all ${all.length}` : ''}`,
+        `${action === 'confirm' ? 'Confirm fraud' : 'Not fraud'}${all.length > 1 ? ` for all ${all.length}` : ''}`,
       )
     box.replaceChildren(
       h(
@@ -151,14 +134,12 @@ export function otherAlerts(customer, signal, alert) {
         decide('confirm'),
         decide('dismiss'),
       ),
-      h(
-        'details',
-        { open: open.length < 6 },
-        h('summary', null, 'Show them'),
+      fold(
+        'Show them',
         paymentTable(
           'Open alerts of the customer',
           open.map(other => other.transaction),
-          { without: 'customer' },
+          { without: 'customer', isBrief: true },
         ),
       ),
     )
@@ -178,43 +159,3 @@ export function otherAlerts(customer, signal, alert) {
   })
   return box
 }
-
-export function merchant(payment, signal) {
-  const [kind, id] = payment.merchant_id ? ['merchants', payment.merchant_id] : ['merchant-names', payment.merchant]
-  return h(
-    'section',
-    { 'aria-labelledby': 'merchant-title' },
-    h('h3', { id: 'merchant-title' }, 'Merchant ', merchantOf(payment)),
-    record('merchants', id, signal),
-    others(kind, id, payment, signal),
-  )
-}
-
-export const shared = (kind, id, payment, signal) =>
-  h(
-    'section',
-    { 'aria-labelledby': `${kind}-title` },
-    h('h3', { id: `${kind}-title` }, kind === 'devices' ? 'Device ' : 'IP address ', link(kind, id)),
-    others(kind, id, payment, signal),
-  )
-
-/** Other payments with the same merchant, device or IP address, the suspicious ones first. */
-const others = (kind, id, payment, signal) =>
-  loaded(
-    signal,
-    () => payments(kind, id, {}, signal),
-    ({ transactions, next_cursor }) => {
-      const list = transactions.filter(other => other.transaction_id !== payment.transaction_id)
-      if (!list.length) return h('p', null, 'No other payments.')
-      const first = list.toSorted((a, b) => isSuspicious(b) - isSuspicious(a)).slice(0, 5)
-      return [
-        h(
-          'p',
-          null,
-          `${next_cursor ? 'The newest 100' : count(list.length, `other ${nounFor(list)}`)}: ${summary(list)}. `,
-          link(kind, id, 'Show all'),
-        ),
-        paymentTable('Other payments', first, { without: kinds[kind].title.toLowerCase() }),
-      ]
-    },
-  )

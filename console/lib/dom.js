@@ -31,6 +31,19 @@ export function replace(box, ...children) {
 /** A name from outside: its direction does not affect what stands beside it. */
 export const name = text => h('bdi', { title: text }, text)
 
+/** A long id shows only its ends. The middle has no width, so it is still copied, found and read aloud. */
+export function shortID(text) {
+  // An e-mail address breaks before its domain.
+  if (/^\S+@\S+$/.test(text))
+    return h(
+      'bdi',
+      null,
+      text.split(/(?=@)/).map(part => [h('wbr'), part]),
+    )
+  if (text.length <= 18 || !/^[\w-]+$/.test(text) || !/\d.*\d.*\d/.test(text)) return name(text)
+  return h('bdi', { class: 'id', title: text }, text.slice(0, 8), h('span', null, text.slice(8, -5)), text.slice(-5))
+}
+
 const numbers = new Intl.NumberFormat('en', { maximumFractionDigits: 2 })
 export const number = value => numbers.format(value)
 /** An average, without more digits than it deserves. */
@@ -125,6 +138,9 @@ export function loaded(signal, load, render, seconds) {
 /** A part of a page, with a title of its own. */
 export const sheet = (title, ...children) => h('section', { class: 'sheet' }, h('h2', null, title), children)
 
+/** A part that shows only its title until somebody opens it. */
+export const fold = (title, ...children) => h('details', { class: 'fold' }, h('summary', null, title), children)
+
 export const facts = (...pairs) =>
   h(
     'dl',
@@ -148,25 +164,33 @@ const kinds = {
       'Attempts',
       'Before',
       'After',
-      'Cells',
       'Confirmed',
       'Dismissed',
       'Drift',
       'Entries',
     ],
-    ['Frauds', 'Hits', 'Lag', 'Notes', 'Offset', 'Payments', 'Precision', 'Recall', 'Score', 'Term'],
-    ['Due', 'Now', 'Predicted', 'Reported', 'Share confirmed'],
+    ['Frauds', 'Hits', 'Lag', 'Notes', 'Offset', 'Payments', 'Precision', 'Recall', 'Score'],
+    ['Due', 'Now', 'Predicted', 'Reported', 'Stopped', 'Good money stopped', 'Not fraud'],
   ].flat(),
-  text: ['Comment', 'Description', 'Detail', 'Reason', 'Rules', 'Through'],
+  text: ['Comment', 'Description', 'Detail', 'Reason', 'Rules', 'Through', 'What'],
 }
 
-/** Rows are arrays of cells, or elements. A column whose title is false is left out. */
-export function table(label, titles, rows) {
+function isEmpty(cell) {
+  if (Array.isArray(cell)) return cell.every(isEmpty)
+  if (cell instanceof Element) return !cell.textContent && !cell.matches('input, button') && !cell.children.length
+  return !isThere(cell) || cell === '' || cell === '–'
+}
+
+/** Rows are arrays of cells, or elements. A column is left out if its title is false, or if all its cells are empty. */
+export function table(label, wanted, rows) {
+  const hasCells = column => !rows.length || rows.some(row => !Array.isArray(row) || !isEmpty(row[column]))
+  const titles = wanted.map((title, column) => hasCells(column) && title)
   const kind = title => Object.keys(kinds).find(key => kinds[key].includes(title))
   const head = titles
     .filter(isThere)
     .map(title => (title ? h('th', { scope: 'col', class: kind(title) }, title) : h('td')))
-  const cells = row => row.map((cell, i) => isThere(titles[i]) && h('td', { class: kind(titles[i]) }, cell))
+  const cells = row =>
+    row.map((cell, i) => isThere(titles[i]) && h('td', { class: kind(titles[i]), 'data-title': titles[i] }, cell))
   const body = rows.map(row => (Array.isArray(row) ? h('tr', null, cells(row)) : row))
   const box = h(
     'div',

@@ -19,10 +19,12 @@ function coloured(line, words) {
   })
 }
 
-export function createEditor(value, readonly) {
+/** `isCondition`: it holds one condition instead of whole rules, and Enter sends its form. */
+export function createEditor(value, readonly, { isCondition = false } = {}) {
   const copy = h('div', { class: 'copy', 'aria-hidden': 'true' })
   const plain = { spellcheck: 'false', autocapitalize: 'off' }
-  const text = h('textarea', { id: 'rules', ...plain, 'aria-label': 'Rules', readonly })
+  const naming = isCondition ? { id: 'when', required: true } : { id: 'rules', 'aria-label': 'Rules' }
+  const text = h('textarea', { ...naming, ...plain, readonly })
   let lines = []
   const follow = () => {
     copy.scrollTop = text.scrollTop
@@ -46,7 +48,8 @@ export function createEditor(value, readonly) {
 
   const editor = {
     text,
-    element: h('div', { class: 'editor' }, copy, text),
+    isCondition,
+    element: h('div', { class: isCondition ? 'editor condition' : 'editor' }, copy, text),
     words: new Map(),
     know(words) {
       editor.words = new Map(words.map(word => [word.name, word]))
@@ -90,6 +93,14 @@ export function createEditor(value, readonly) {
   text.onscroll = follow
   text.addEventListener('input', paint)
   if (!readonly) complete(editor)
+  if (isCondition) {
+    text.addEventListener('keydown', event => {
+      if (event.key !== 'Enter' || event.defaultPrevented || event.isComposing) return
+      event.preventDefault()
+      text.form.requestSubmit()
+    })
+    return editor
+  }
   // It can scroll only once it is on the page.
   const placed = new ResizeObserver(() => {
     placed.disconnect()

@@ -38,20 +38,14 @@ export function trainingNews({ models, waiting, taken_back: rollback }) {
 }
 
 /** The numbers behind the checks. */
-export function healthTables({ state, health: { drift, inputs, frauds } }) {
+export function healthTables({ state, health: { inputs, frauds } }) {
   const section = (title, columns, rows) => [
     h('h3', null, title),
     rows.length ? table(`${title}, ${state} model`, columns, rows) : h('p', null, 'Too few payments so far.'),
   ]
-  const score = value => String(Number(value.toPrecision(2)))
   const counts = sums => [number(sums.payments), rate(sums.predicted), rate(sums.due), number(sums.reported)]
   const weeks = frauds.weeks.map(week => [week.start, ...counts(week)]).reverse()
   return [
-    section(
-      'Scores',
-      ['Quantile', 'Before', 'Now'],
-      drift.quantiles.map(({ quantile, before, now }) => [percent(quantile), score(before), score(now)]),
-    ),
     section(
       'Payments without an input',
       ['Input', 'Before', 'Now', 'Result'],

@@ -2,12 +2,12 @@
 
 import { get, path } from './api.js'
 import { cross, figure, legend } from './chart.js'
-import { count, h, loaded, name, number, svg, table } from './dom.js'
-import { customerName, kinds, link } from './payments.js'
+import { h, loaded, number, shortID, svg, table } from './dom.js'
+import { customerName, isPaymentID, kinds, link } from './payments.js'
 
 /** By kind in the API: its page. */
 const pages = { user: 'customers', device: 'devices', address: 'addresses' }
-const nameOf = node => (node.kind === 'user' ? customerName(node.id) : node.id)
+const nameOf = node => (node.kind === 'user' ? node.email || customerName(node.id) : node.id)
 const shapes = {
   user: (x, y) => svg('circle', { cx: x, cy: y, r: 4.5 }),
   device: (x, y) => svg('rect', { x: x - 4, y: y - 4, width: 8, height: 8 }),
@@ -116,7 +116,7 @@ function list({ nodes, links }) {
       link(pages[node.kind], node.id, nameOf(node)),
       node.shared_by_many && h('div', { class: 'quiet' }, 'used by many'),
     ],
-    near[i].slice(0, 3).map((other, i) => [i ? ', ' : '', name(nameOf(other))]),
+    near[i].slice(0, 3).map((other, i) => [i ? ', ' : '', shortID(nameOf(other))]),
     ...[node.payments, node.alerts].map(value => number(value) + (value && node.shared_by_many ? '+' : '')),
     node.known_frauds ? h('strong', { class: 'bad' }, number(node.known_frauds)) : '0',
   ]
@@ -132,7 +132,25 @@ function list({ nodes, links }) {
   return box
 }
 
-const load = (kind, id, signal) => get('/links', { [kinds[kind].field]: id }, signal)
+/** Each payment of a guest is a customer of its own. Here those with the same e-mail address become one. */
+function withGuestsMerged({ nodes: all, links, complete }) {
+  const nodes = []
+  const guests = new Map()
+  const places = all.map(node => {
+    const email = node.kind === 'user' && isPaymentID(node.id) && node.email?.toLowerCase()
+    if (!guests.has(email)) {
+      if (email) guests.set(email, nodes.length)
+      return nodes.push({ ...node }) - 1
+    }
+    for (const key of ['payments', 'alerts', 'known_frauds']) nodes[guests.get(email)][key] += node[key]
+    return guests.get(email)
+  })
+  const pairs = links.map(({ from, to }) => [places[from], places[to]].sort((a, b) => a - b))
+  const distinct = new Map(pairs.map(([from, to]) => [`${from} ${to}`, { from, to }]))
+  return { nodes, links: [...distinct.values()], complete }
+}
+
+const load = (kind, id, signal) => get('/links', { [kinds[kind].field]: id }, signal).then(withGuestsMerged)
 
 const caption = [
   ['approve', shapes.user, 'customer'],
@@ -176,41 +194,4 @@ export const links = (kind, id, signal) =>
             list(found),
           ]
         : h('p', null, 'No payment has a device or an IP address.'),
-  )
-
-/** For an alert: one line, and the picture where there is room. */
-export const sharing = (customer, signal) =>
-  h(
-    'section',
-    { 'aria-labelledby': 'sharing' },
-    h('h3', { id: 'sharing' }, 'Who else'),
-    loaded(
-      signal,
-      () => load('customers', customer, signal),
-      found => {
-        // Two links away: they use the same device or address.
-        const others = found.nodes.filter(node => node.distance === 2)
-        const frauds = others.filter(node => node.known_frauds).length
-        const many = crowds(found)
-        if (!others.length && !many.length) {
-          const where = found.complete ? '' : ' in the newest payments'
-          return h('p', null, `The customer shares no device or IP address with others${where}.`)
-        }
-        return [
-          many,
-          others.length > 0 && [
-            h(
-              'p',
-              null,
-              `The customer ${many.length ? 'also ' : ''}shares a device or IP address with `,
-              !found.complete && 'at least ',
-              link('customers', customer, count(others.length, 'other customer')),
-              frauds ? [', ', h('strong', { class: 'bad' }, `${number(frauds)} with known frauds`)] : '',
-              '.',
-            ),
-            h('div', { class: 'roomy' }, picture(found)),
-          ],
-        ]
-      },
-    ),
   )

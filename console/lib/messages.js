@@ -10,6 +10,8 @@ addEventListener('hashchange', () => clear('.error:not(.stays)'))
  * An error goes with the next error or the next page. `action`: [label, function].
  *
  * `stays`: it tells of work that was lost, so it stays until it is closed.
+ *
+ * @type {(content: Content, options?: { stays?: boolean, isError?: boolean, action?: [Content, Function] }) => void}
  */
 export function notify(content, { stays = false, isError = stays, action } = {}) {
   const close = () => notice.remove()

@@ -1,7 +1,8 @@
 // Payments as tables, and links to what they have in common.
 
 import { get } from './api.js'
-import { amount, count, h, name, table, time } from './dom.js'
+import { isSoleMerchant } from './business.js'
+import { amount, count, h, shortID, table, time } from './dom.js'
 
 /** What has a page of its own: its title, the parameter that finds its payments, and the kind of lists it may be on. */
 export const kinds = {
@@ -13,19 +14,21 @@ export const kinds = {
   addresses: { title: 'IP address', field: 'ip', list: 'ip' },
 }
 
-export const link = (kind, id, text = id) => h('a', { href: `#/${kind}/${encodeURIComponent(id)}` }, name(text))
+export const link = (kind, id, text = id) => h('a', { href: `#/${kind}/${encodeURIComponent(id)}` }, shortID(text))
 
 /** The usual names of the own fields along which known fraud spreads. */
 const detailNames = {
   card: ['card', 'card_fingerprint', 'card_id'],
   email: ['customer_email', 'email'],
   address: ['delivery_address', 'shipping_address'],
+  // It only names the customer in the console.
+  person: ['billing_name', 'full_name', 'customer_name'],
 }
 
 /** A number keeps the digits that it was sent with. */
 export const fieldText = value => value.rawJSON ?? String(value)
 
-/** The payment's card, e-mail address or delivery address as { field, value }, if it has one. */
+/** The payment's card, e-mail address, delivery address or customer's name as { field, value }, if it has one. */
 export function detailOf({ fields = {} }, kind) {
   const field = detailNames[kind].findLast(name => fields[name] !== undefined && typeof fields[name] !== 'boolean')
   return field && { field, value: fieldText(fields[field]) }
@@ -35,9 +38,12 @@ export const isDetail = field => Object.values(detailNames).flat().includes(fiel
 
 /** Leads to all payments with this value. */
 export const fieldLink = ({ field, value }) =>
-  h('a', { href: `#/payments?${new URLSearchParams({ field: `${field}:${value}` })}` }, name(value))
+  h('a', { href: `#/payments?${new URLSearchParams({ field: `${field}:${value}` })}` }, shortID(value))
 
 export const merchantName = payment => payment.merchant || payment.merchant_id || ''
+
+/** False if it has none, or if all payments have this one. */
+export const showsMerchant = payment => Boolean(merchantName(payment)) && !isSoleMerchant(payment)
 
 /** Empty if there is none. */
 export const merchantOf = payment =>
@@ -66,6 +72,20 @@ export const customerOf = payment => payment.user_id || payment.transaction_id
 export const customerName = id => (isPaymentID(id) ? `guest ${id.slice(-6)}` : id)
 export const customerLink = id => link('customers', id, customerName(id))
 
+/** What people call the customer: the e-mail address, or else the name, or else the id. */
+export const personName = payment =>
+  detailOf(payment, 'email')?.value || detailOf(payment, 'person')?.value || customerName(customerOf(payment))
+
+/** A guest's page has only one payment, so this leads to all with the guest's e-mail address. */
+export function personLink(payment) {
+  const email = !payment.user_id && detailOf(payment, 'email')
+  return email?.value ? fieldLink(email) : link('customers', customerOf(payment), personName(payment))
+}
+
+/** Guests with the same e-mail address are one person. */
+export const personKey = payment =>
+  payment.user_id || detailOf(payment, 'email')?.value.toLowerCase() || customerOf(payment)
+
 export const events = {
   payment: 'Payment',
   refund: 'Refund',
@@ -90,10 +110,7 @@ export function headline(payment) {
   return isPayment(payment) ? amount(payment) : `${kindOf(payment)} ${amount(payment)}`
 }
 
-export const described = payment => [
-  headline(payment),
-  ...(merchantName(payment) ? [' at ', name(merchantName(payment))] : []),
-]
+export const described = payment => [headline(payment), ' of ', shortID(personName(payment))]
 
 export const decisions = { approve: 'approved', challenge: 'challenged', review: 'review', block: 'blocked' }
 export const decision = ({ decision, observed_decision: observed = decision }) =>
@@ -116,10 +133,12 @@ export const score = payment =>
     ? 'rule'
     : payment.score.toFixed(2)
 
-export const label = payment => payment.label && h('span', { class: `tag ${payment.label.label}` }, payment.label.label)
+export const labels = { fraud: 'fraud', legitimate: 'not fraud' }
+export const label = ({ label }) => label && h('span', { class: `tag ${label.label}` }, labels[label.label])
 
-export const isSuspicious = payment =>
-  payment.label?.label === 'fraud' || (payment.label === undefined && isAlert(payment))
+export const isFraud = payment => payment.label?.label === 'fraud'
+
+export const isSuspicious = payment => isFraud(payment) || (payment.label === undefined && isAlert(payment))
 
 export const payments = (kind, id, more, signal) =>
   get('/transactions', { [kinds[kind].field]: id, limit: 100, ...more }, signal)
@@ -128,7 +147,7 @@ const amountCell = payment => [
   hasMoney(payment) && amount(payment),
   !isPayment(payment) && h('div', { class: 'quiet' }, kindOf(payment)),
   payment.outcome === 'declined' && h('div', { class: 'quiet' }, 'declined'),
-  ignoresBlock(payment) && h('div', { class: 'quiet' }, 'authorised'),
+  ignoresBlock(payment) && h('div', { class: 'quiet' }, 'charged'),
 ]
 
 /** The sum of each currency, the most frequent first. A row may stand for many `payments`. */
@@ -149,28 +168,32 @@ const detailCell = kind => payment => {
 }
 
 const addressCell = ({ ip, fields }) =>
-  ip && [link('addresses', ip), fields?.ip_country && h('div', { class: 'quiet' }, name(fieldText(fields.ip_country)))]
+  ip && [
+    link('addresses', ip),
+    fields?.ip_country && h('div', { class: 'quiet' }, shortID(fieldText(fields.ip_country))),
+  ]
 
-/** Titles and cells. A phone shows the first three without scrolling. */
+/** Titles and cells. A phone shows the first five. */
 const columns = Object.entries({
   Time: payment => h('a', { href: `#/payments/${payment.transaction_id}` }, time(payment.occurred_at)),
+  Customer: personLink,
   Amount: amountCell,
-  Decision: payment => [decision(payment), ' ', label(payment)],
+  Decision: payment => [decision(payment), payment.label && ' ', label(payment)],
   Order: ({ reference, transaction_id }) => reference && link('payments', transaction_id, reference),
-  Score: score,
-  Country: payment => payment.country ?? '–',
-  Merchant: merchantOf,
-  Customer: payment => customerLink(customerOf(payment)),
-  'E-mail address': detailCell('email'),
+  Merchant: payment => showsMerchant(payment) && merchantOf(payment),
+  Country: payment => payment.country,
   Card: detailCell('card'),
   Device: ({ device_id }) => device_id && link('devices', device_id),
   'IP address': addressCell,
 })
 
-/** `without`: the titles, in small letters, of columns in which all have the same. Empty columns are left out too. */
-export function paymentTable(title, list, { without, current } = {}) {
-  const isWanted = title => ![without].flat().includes(title.toLowerCase())
-  const shown = columns.filter(([title, cell]) => isWanted(title) && (!list.length || list.some(cell)))
+/**
+ * `without`: the titles, in small letters, of columns in which all have the same.
+ * `isBrief`: for half a page, which has no room for countries, cards, devices and IP addresses.
+ */
+export function paymentTable(title, list, { without = [], current = '', isBrief = false } = {}) {
+  const isWanted = ([title]) => ![without].flat().includes(title.toLowerCase())
+  const shown = columns.slice(0, isBrief ? 6 : undefined).filter(isWanted)
   const box = table(
     title,
     shown.map(([title]) => title),
@@ -182,12 +205,12 @@ export function paymentTable(title, list, { without, current } = {}) {
   return box
 }
 
-/** The customers of payments, the suspicious ones first: [id, payments, suspicious payments]. */
+/** The customers of payments, the suspicious ones first: [one of the payments, payments, suspicious payments]. */
 export function customersOf(list) {
   const customers = new Map()
   for (const payment of list) {
-    const id = customerOf(payment)
-    const entry = customers.get(id) ?? [id, 0, 0]
+    const id = personKey(payment)
+    const entry = customers.get(id) ?? [payment, 0, 0]
     entry[1] += 1
     entry[2] += isSuspicious(payment) ? 1 : 0
     customers.set(id, entry)
@@ -196,7 +219,7 @@ export function customersOf(list) {
 }
 
 const outcome = list => {
-  const frauds = list.filter(payment => payment.label?.label === 'fraud').length
+  const frauds = list.filter(isFraud).length
   const alerts = list.filter(isAlert).length
   return `${count(alerts, 'alert')}, ${count(frauds, 'known fraud')}`
 }

@@ -1,8 +1,9 @@
 // What analysts do with alerts and cases. Others work on them too, so each review names the revision that was seen.
 
+import { receiptText } from './allowance.js'
 import { call, get, once, path } from './api.js'
 import { block } from './block.js'
-import { blockKind, itemOf, lacksCases, ties, wholeCase } from './cases.js'
+import { itemOf, wholeCase } from './cases.js'
 import { count, h, name } from './dom.js'
 import { ask, notify } from './messages.js'
 import { session } from './session.js'
@@ -19,7 +20,9 @@ export const update = (alert, values) => {
 export const isDecided = alert => ['confirmed', 'dismissed', 'declined'].includes(alert.state)
 export const isMine = alert => alert.state === 'assigned' && alert.assignee === session.subject
 
-const verdicts = { confirm: 'Confirmed as fraud', dismiss: 'Dismissed' }
+const verdicts = { confirm: 'Confirmed as fraud', dismiss: 'Not fraud' }
+
+export const stateNames = { confirmed: 'confirmed as fraud', dismissed: 'not fraud' }
 
 /** Copies what reviews change from one object of an alert to another. */
 export const copyStanding = (from, to) => {
@@ -54,6 +57,7 @@ async function send(alerts, expected, body, results) {
     copyStanding(result, alert)
     if (result.status !== 'alert_changed') {
       alert.ownRevision = alert.revision
+      results.allowance ??= result.allowance
       return results.done.push(alert)
     }
     const now = await get(path`/alerts/${alert.id}`).catch(() => ({}))
@@ -107,6 +111,7 @@ async function sendCase(item, { action, note, assignee = null, withApproved }, r
     item.assignee = assignee
     results.done.push(item)
     results.approved += data.payments
+    results.allowance ??= data.allowance
     if (skipped.size) results.problem = `${count(skipped.size, 'payment')} that somebody else has changed meanwhile.`
   } catch (problem) {
     if (problem.type === 'alert-changed') results.changed.push(item)
@@ -117,7 +122,9 @@ async function sendCase(item, { action, note, assignee = null, withApproved }, r
 
 function tellOfChange(alerts) {
   const last = alerts.length === 1 && alerts[0].reviews?.at(-1)
-  const who = last ? [`. It is ${alerts[0].state}; `, name(last.author), ' was last.'] : '.'
+  const who = last
+    ? [`. It is ${stateNames[alerts[0].state] ?? alerts[0].state}; `, name(last.author), ' was last.']
+    : '.'
   notify(['Changed by somebody else: ', what(alerts), who, ' Your review was not saved.'], { stays: true })
 }
 
@@ -148,7 +155,7 @@ function review(alerts, action, options) {
  * `action`: "confirm", "dismiss", "note" or "assign", which takes an assignee; null is nobody.
  * `replaces`: a verdict may replace that of somebody else.
  */
-async function make(alerts, action, { note, assignee, replaces, withApproved, blocks = [], terms } = {}) {
+async function make(alerts, action, { note, assignee, replaces, withApproved, blocks } = {}) {
   const isOwn = alert =>
     alert.summary
       ? alert.reviewedAt
@@ -167,13 +174,20 @@ async function make(alerts, action, { note, assignee, replaces, withApproved, bl
   if (results.done.length && action in verdicts) {
     const text = [verdicts[action], ': ', what(results.done)]
     if (results.approved) text.push(` and ${count(results.approved, 'approved payment')}`)
-    for (const { kind, value, field } of blocks) {
-      const made = await block(blockKind({ kind, field }), value, terms)
-      if (made) results.hasBlocked = true
-      text.push(`. The ${ties[kind].noun} `, name(value), made ? ' is blocked' : ' is not blocked yet')
+    text.push('.')
+    if (blocks) {
+      const made = await block(blocks)
+      results.hasBlocked = made.hasBlocked
+      text.push(made.sentences)
     }
+    const { allowance } = results
+    const isShort = allowance && (!allowance.until || allowance.kept.length > 0)
+    if (allowance && !isShort) text.push(' ', receiptText(allowance))
     notify(text, { action: [['Undo ', h('kbd', null, 'u')], () => takeBack(results)] })
+    if (isShort) notify(receiptText(allowance), { stays: true })
   }
+  // A verdict may begin or end an allowance.
+  if (results.done.length) document.dispatchEvent(new Event('changed'))
   // A note replaces nothing.
   if (results.changed.length && action === 'note') await make(results.changed, action, { note })
   else if (results.changed.length) tellOfChange(results.changed)
@@ -190,7 +204,7 @@ async function askNote() {
   const action = await ask('Note', text, [
     ['note', 'Add note'],
     ['confirm', 'Confirm fraud'],
-    ['dismiss', 'Dismiss'],
+    ['dismiss', 'Not fraud'],
   ])
   return [action, text.value]
 }
@@ -202,7 +216,6 @@ export async function claimNext({ cases, alerts }) {
     if (status !== 204) return cases ? itemOf(data) : data
     notify('No alert is open.')
   } catch (problem) {
-    if (cases && lacksCases(problem)) return await claimNext({ alerts })
     notify(problem.message, { isError: true })
   }
   return null

@@ -1,7 +1,6 @@
 // What became of the alerts of the last days, by rule and by analyst.
 
 import { get } from './api.js'
-import { h } from './dom.js'
 import { isRule } from './payments.js'
 
 export const days = 30
@@ -23,13 +22,3 @@ export function statistics() {
   }
   return known
 }
-
-/** The share of frauds among the decided alerts; null if there are none. Unlike precision, it ignores open ones. */
-export const shareConfirmed = ({ confirmed, dismissed }) =>
-  confirmed + dismissed ? confirmed / (confirmed + dismissed) : null
-
-export const aboutShareConfirmed = () => [
-  'Share confirmed counts only the alerts that a verdict or a label has closed. The ',
-  h('a', { href: '#/report' }, 'Report'),
-  " has each rule's precision, for which a payment without a chargeback counts as good.",
-]

@@ -5,6 +5,7 @@ import { differences } from '../lib/diff.js'
 import { count, facts, h, loaded, name, sheet, table, time } from '../lib/dom.js'
 import { button, columns, field, go, hint } from '../lib/forms.js'
 import { ask, change } from '../lib/messages.js'
+import { isPaymentID, link } from '../lib/payments.js'
 import { session } from '../lib/session.js'
 
 const limit = 200
@@ -64,7 +65,14 @@ function details({ id, summary, state, stale, details: what = {}, ...request }) 
       ['Entries end', /^\d/.test(what.until) ? time(what.until) : what.until],
     ),
     what.rules && (differences(what.active_rules ?? '', what.rules) ?? hint('The text is the same.')),
-    entries('The list gets', what.entries),
+    /^allow /.test(summary) && what.entries?.every(isPaymentID)
+      ? h(
+          'p',
+          null,
+          'Read the reasons that this lifts: ',
+          what.entries.map(id => [link('payments', id), ' ']),
+        )
+      : entries('The list gets', what.entries),
     entries('The list loses', what.removed),
     stale && h('p', { class: 'problem' }, 'It can no longer be approved: ', stale),
     state === 'pending' && [isOwn && hint('Somebody else has to approve your request.'), buttons],

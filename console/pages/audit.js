@@ -9,15 +9,42 @@ const kinds = { change: 'changes', read: 'reads', login: 'logins', refusal: 'ref
 const texts = { subject: 'Person', user_id: 'Customer', device_id: 'Device', ip: "Customer's IP address" }
 const times = { from: 'From (UTC)', to: 'Before (UTC)' }
 
-const row = ({ status, ...record }) => [
-  time(record.time),
-  name(record.subject ?? '–'),
-  name(record.detail ?? ''),
-  `${record.kind}${record.count > 1 ? ` × ${number(record.count)}` : ''}`,
-  record.action,
-  status >= 400 ? h('b', { class: 'bad' }, status) : status,
-  record.client,
-]
+/** What a route concerns, by the first of its words that is listed. */
+const topics = {
+  erasure: 'an erasure',
+  hold: 'a legal hold',
+  export: 'an export',
+  allowance: 'an allowance',
+  label: 'a label',
+  review: 'a verdict',
+  reviews: 'verdicts',
+  backtest: 'a backtest',
+  budget: 'the alert budget',
+  transactions: 'payments',
+  users: "a customer's record",
+  merchants: "a merchant's record",
+  links: 'shared devices and IP addresses',
+  audit: 'the audit log',
+  pipeline: 'Kafka',
+  cluster: 'the cluster',
+  console: 'the console',
+}
+
+/** In words. The API has the route and the status. */
+function deed({ kind, action = '', detail, status, count }) {
+  const words = action.match(/(?<=\/)[a-z-]+/g) ?? []
+  const topic = topics[Object.keys(topics).find(word => words.includes(word))] ?? words[0] ?? ''
+  const title = { change: 'Change', read: 'Read', login: 'Login', refusal: 'Refused', gap: 'Records were lost' }[kind]
+  return [
+    h('span', { class: kind === 'refusal' || kind === 'gap' ? 'bad' : null }, title),
+    topic && `: ${topic}`,
+    count > 1 && ` × ${number(count)}`,
+    status >= 400 && kind !== 'refusal' && [' ', h('span', { class: 'tag block' }, 'failed')],
+    detail && h('div', { class: 'quiet' }, name(detail)),
+  ]
+}
+
+const row = record => [time(record.time), name(record.subject ?? '–'), deed(record), record.client]
 
 export function audit(signal, query) {
   const fields = (titles, type) => Object.keys(titles).map(key => field(titles[key], key, { type, value: query[key] }))
@@ -27,7 +54,7 @@ export function audit(signal, query) {
   const load = () => get('/audit', { ...filter, limit: 50 }, signal)
   const content = ({ records, next_cursor: cursor }) => [
     records.length
-      ? table('Audit log', ['Time', 'Person', 'Detail', 'Kind', 'Request', 'Status', 'From'], records.map(row))
+      ? table('Audit log', ['Time', 'Person', 'What', 'From'], records.map(row))
       : hint(cursor ? 'Nothing in this part of the log. Older records may match.' : 'No record matches.'),
     cursor && button('Older records', () => go({ ...query, cursor })),
   ]

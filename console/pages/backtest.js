@@ -1,7 +1,7 @@
 // Rules on the stored payments: the frauds and the good payments that they would stop or let through.
 
 import { call, get, path } from '../lib/api.js'
-import { amount, count, h, keyFigures, loaded, name, number, percent, rate, table, time } from '../lib/dom.js'
+import { amount, count, fold, h, keyFigures, loaded, name, number, percent, rate, table, time } from '../lib/dom.js'
 import { hint } from '../lib/forms.js'
 import { customerLink, customerOf, decisions, hasMoney } from '../lib/payments.js'
 
@@ -10,11 +10,15 @@ const day = 86_400_000
 const period = { from: '', to: '' }
 const midnight = (date, later = 0) => (date ? new Date(Date.parse(date) + later).toISOString() : undefined)
 
-/** Runs the text that `rules` returns, shows the progress in `box`, and then the result. One node knows it. */
-export async function backtest(rules, box, signal) {
+/**
+ * Runs the text that `rules` returns, shows the progress in `box`, and then the result. True if it has finished.
+ *
+ * `ruleID`: the result begins with this rule's part. The whole change may also have the effects of earlier changes.
+ */
+export async function backtest(rules, box, signal, ruleID) {
   const again = async () => {
     const { id } = document.activeElement
-    await backtest(rules, box, signal)
+    await backtest(rules, box, signal, ruleID)
     if (document.activeElement === document.body) document.getElementById(id)?.focus()
   }
   const show = (...parts) => box.replaceChildren(h('div', { class: 'backtest' }, periods(again), parts))
@@ -30,21 +34,38 @@ export async function backtest(rules, box, signal) {
     for (let run = data; ; run = await get(place, {}, signal)) {
       if (run.state !== 'running') {
         signal.removeEventListener('abort', cancel)
-        if (!run.report) return show(`${run.state}. ${run.reason ?? ''}`)
-        if (!run.report.payments) return show(h('p', null, 'This period has no payments.'))
-        // A node of version 0.2 counts only decisions.
-        const effects = run.report.impact && impact(run.report.impact, place, signal)
-        return show(notTried(run.report.not_tried), effects, report(run.report))
+        if (!run.report) show(`${run.state}. ${run.reason ?? ''}`)
+        else if (!run.report.payments) show(h('p', null, 'This period has no payments.'))
+        else show(result(run.report, ruleID, place, signal))
+        return run.report?.payments > 0
       }
       progress.textContent = `${percent(run.progress)} of ${count(run.total, 'payment')} `
       await new Promise(resolve => setTimeout(resolve, 500))
     }
   } catch (problem) {
     if (!signal.aborted) show(h('p', { class: 'problem' }, problem.message))
+    return false
   }
 }
 
 const button = (text, onclick, more) => h('button', { type: 'button', onclick, ...more }, text)
+
+function result(found, ruleID, place, signal) {
+  const whole = [impact(found.impact, place, signal), report(found)]
+  const groups = found.impact.groups.filter(group => ruleID && group.rule === ruleID)
+  const fired = groups.find(group => group.effect === 'fired')
+  if (!fired) return [notTried(found.not_tried), whole]
+  const approved = found.impact.groups.find(group => group.id === 'approved')
+  const [stopped, released] = ['stopped', 'released'].map(effect => groups.find(group => group.effect === effect))
+  const shown = groups.filter(group => group.per_day || group !== released)
+  return [
+    keyFigures(...(stopped ? outcomes(stopped, released, approved) : []), ['Hits a day', rate(fired.per_day)]),
+    figures(ruleID, shown, place, signal),
+    hint(`Of ${count(found.payments, 'payment')}. It stops only what was approved. A figure opens its payments.`),
+    notTried(found.not_tried),
+    fold('All rules together, against the past decisions', whole),
+  ]
+}
 
 function notTried(sentences = []) {
   if (!sentences.length) return ''
@@ -97,6 +118,13 @@ function money({ amounts, amount_eur }) {
 
 const share = (figure, of) => [number(figure.payments), of && h('small', null, of), hint(money(figure))]
 
+const outcomes = (stopped, released, approved) => [
+  ['Missed frauds it stops', ...share(stopped.fraud, ` of ${number(approved.fraud.payments)}`)],
+  ['Known good it stops', ...share(stopped.legitimate)],
+  ['Unlabelled it stops', ...share(stopped.unlabelled)],
+  released.fraud.payments > 0 && ['Frauds it lets through', h('div', { class: 'bad' }, share(released.fraud))],
+]
+
 function impact({ groups, days, first_at, last_at, alerts_before, alerts_after }, place, signal) {
   const of = (...ids) => ids.map(id => groups.find(group => group.id === id))
   const [stopped, released, approved] = of('stopped', 'released', 'approved')
@@ -104,7 +132,9 @@ function impact({ groups, days, first_at, last_at, alerts_before, alerts_after }
     const shown = rows.filter(row => row.per_day || ['stopped', 'fired'].includes(row.effect))
     return shown.length > 0 && [h('h3', null, title), figures(title, shown, place, signal), note && hint(note)]
   }
-  const changedFirst = groups.toSorted((a, b) => (a.change === 'unchanged') - (b.change === 'unchanged'))
+  const idsOf = isChanged => [
+    ...new Set(groups.filter(group => (group.change !== 'unchanged') === isChanged).flatMap(group => group.rule ?? [])),
+  ]
   const rule = id => {
     const rows = groups.filter(group => group.rule === id)
     const { change, mode } = rows[0]
@@ -113,25 +143,24 @@ function impact({ groups, days, first_at, last_at, alerts_before, alerts_after }
     return part(`${id} (${change}, in shadow)`, rows, note)
   }
   return [
-    keyFigures(
-      ['Missed frauds it stops', ...share(stopped.fraud, ` of ${number(approved.fraud.payments)}`)],
-      ['Known good it stops', ...share(stopped.legitimate)],
-      ['Unlabelled it stops', ...share(stopped.unlabelled)],
-      released.fraud.payments > 0 && ['Frauds it lets through', h('div', { class: 'bad' }, share(released.fraud))],
-      ['Alerts a day', rate(alerts_after / days), hint(`instead of ${rate(alerts_before / days)}`)],
-    ),
+    keyFigures(...outcomes(stopped, released, approved), [
+      'Alerts a day',
+      rate(alerts_after / days),
+      hint(`instead of ${rate(alerts_before / days)}`),
+    ]),
     hint(
       'This text without its rules in shadow, against the decisions from ',
       [time(first_at), ' to ', time(last_at)],
       '. A figure in a table opens its payments.',
     ),
     part('The whole change', of('stopped', 'released', 'switched'), 'To stop is to block, review or challenge.'),
-    [...new Set(changedFirst.flatMap(group => group.rule ?? []))].map(rule),
+    idsOf(true).map(rule),
     part(
       'Only the alert budget',
       of('budget_stopped', 'budget_released'),
       'The same rules fire on these payments, but the budget has more or less room.',
     ),
+    idsOf(false).length > 0 && fold('The rules that stay as they are', idsOf(false).map(rule)),
   ]
 }
 
@@ -202,10 +231,8 @@ function report({ payments, changed, overlap, rules }) {
         bar(after[i], i),
       ]),
     ),
-    h(
-      'details',
-      null,
-      h('summary', null, 'Hits by rule'),
+    fold(
+      'Hits by rule',
       table(
         'Hits',
         ['Rule', 'Mode', 'Hits'],

@@ -5,6 +5,7 @@ import { blockSettingPanel } from '../lib/block.js'
 import { facts, h, loaded, name, number, sheet, time } from '../lib/dom.js'
 import { choice, columns, field, form, go, hint } from '../lib/forms.js'
 import { change, notify } from '../lib/messages.js'
+import { team } from './team.js'
 
 const units = {
   alerts_per_thousand: 'alerts in 1,000 payments',
@@ -23,7 +24,7 @@ const figures = {
 
 export function budget(signal) {
   const state = loaded(signal, () => get('/alerts/budget', {}, signal), content)
-  return columns(sheet('Alert budget', state), h('div', null, observingPanel(signal), blockSettingPanel(signal)))
+  return columns([sheet('Alert budget', state), team(signal)], [observingPanel(signal), blockSettingPanel(signal)])
 }
 
 function observingPanel(signal) {

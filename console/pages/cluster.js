@@ -1,7 +1,8 @@
 // The members of the cluster, what operators can do with them, and what has happened.
 
 import { call, get, path } from '../lib/api.js'
-import { count, h, loaded, name, number, sheet, table, time } from '../lib/dom.js'
+import { nextStep } from '../lib/banner.js'
+import { count, fold, h, loaded, name, number, table, time } from '../lib/dom.js'
 import { kafka } from './kafka.js'
 import { ask, change, notify } from '../lib/messages.js'
 import { isOperator, session } from '../lib/session.js'
@@ -19,9 +20,13 @@ export function show(main, { signal }) {
             h(
               'div',
               null,
-              sheet(
-                'History',
-                loaded(signal, () => get('/cluster/history', { limit: 50 }, signal), history, 10),
+              h(
+                'section',
+                { class: 'sheet' },
+                fold(
+                  'History',
+                  loaded(signal, () => get('/cluster/history', { limit: 50 }, signal), history, 10),
+                ),
               ),
             ),
             h('div', null, kafka(signal)),
@@ -45,11 +50,8 @@ async function load(signal) {
   return { cluster: { ...cluster, members: nodes.get(cluster.leader)?.members ?? cluster.members }, nodes }
 }
 
-function problemLine({ detail, next_step = '' }, place) {
-  // Every second part is a command, between backticks.
-  const step = next_step.split('`').map((part, index) => (index % 2 ? h('code', null, part) : part))
-  return h('p', null, h('strong', { class: 'bad' }, `${place}: ${detail}.`), ' ', ...step)
-}
+const problemLine = (problem, place) =>
+  h('p', null, h('strong', { class: 'bad' }, `${place}: ${problem.detail}.`), ' ', nextStep(problem))
 
 function content({ cluster, nodes }) {
   const away = cluster.members.filter(member => !member.reachable)
@@ -62,7 +64,7 @@ function content({ cluster, nodes }) {
         ? [
             away.length
               ? `${count(away.length, 'node')} of ${cluster.members.length} cannot be reached: ${away.map(member => member.id).join(', ')}. `
-              : `All ${cluster.members.length} nodes can be reached. `,
+              : cluster.members.length > 1 && `All ${cluster.members.length} nodes can be reached. `,
             `Node ${cluster.leader} leads${away.length ? ', and payments go on' : ''}.`,
           ]
         : 'No leader is known, so nothing can be written. A majority of the nodes must run: start one that does not.',
@@ -73,7 +75,7 @@ function content({ cluster, nodes }) {
     h(
       'p',
       { class: 'quiet' },
-      `Seen by node ${cluster.node}. Version ${cluster.cluster_version}, term ${number(cluster.term)}, cluster ${cluster.cluster_id}.`,
+      `Seen by node ${cluster.node} of the cluster ${cluster.cluster_id}, version ${cluster.cluster_version}.`,
       cluster.shard && ` Shard ${cluster.shard.number} of ${cluster.shard.count}, counted from 0.`,
       !session.local && [' ', h('code', null, 'redoubt console'), ' also asks the other nodes.'],
     ),
@@ -274,21 +276,12 @@ async function verify({ node, members }, nodes) {
   }
 }
 
-const events = {
-  identity: 'start',
-  leader: 'leader',
-  membership: 'members',
-  upgrade: 'version',
-}
+/** Without the numbers that tell a node's incarnations and starts apart. */
+const plain = detail => detail.replace(/\bn(\d+)(\/[\w.]+)*/g, 'node $1')
 
-const history = ({ events: all }) =>
+const history = ({ events }) =>
   table(
     'History',
-    ['Time', 'Event', 'Term', 'Detail'],
-    all.map(({ time: at, kind, term, detail }) => [
-      time(at),
-      events[kind] ?? kind,
-      number(term),
-      name(detail.replace(/\bn(\d+)\b/g, 'node $1')),
-    ]),
+    ['Time', 'What'],
+    events.filter(({ kind }) => kind !== 'identity').map(({ time: at, detail }) => [time(at), name(plain(detail))]),
   )

@@ -1,7 +1,7 @@
-// The counters of the rules and models in use: how large they are, and whether they lack events.
+// The counters of the rules and models in use, and whether they lack events.
 
 import { get } from '../lib/api.js'
-import { duration, h, loaded, name, number, table, time } from '../lib/dom.js'
+import { duration, h, loaded, name, table, time } from '../lib/dom.js'
 
 export const counters = signal => loaded(signal, () => get('/counters', {}, signal), content, 10)
 
@@ -21,15 +21,18 @@ const content = ({ counters }) =>
     ? [
         table(
           'Counters',
-          ['Counter', 'Window', 'State', 'Cells'],
+          ['Counter', 'Window', 'State'],
           counters.map(counter => [
             [name(counter.name), purpose(counter)],
             duration(counter.window_seconds),
             state(counter),
-            number(counter.cells),
           ]),
         ),
         counters.some(counter => counter.evicted && !counter.exact) &&
-          h('p', { class: 'quiet' }, 'A counter is full and counts too little. Finish the upgrade to remove its limit.'),
+          h(
+            'p',
+            { class: 'quiet' },
+            'A counter is full and counts too little. Finish the upgrade to remove its limit.',
+          ),
       ]
     : h('p', null, 'The active rules have no counters.')

@@ -1,7 +1,7 @@
 // Keeps the cases and alerts of a view of the queue up to date: by reading them, from the stream, and after reviews.
 
 import { get, parse } from '../lib/api.js'
-import { itemOf, lacksCases, ties, tiesOf } from '../lib/cases.js'
+import { itemOf, ties, tiesOf } from '../lib/cases.js'
 import { caseConditions, conditions, matches, orders } from './filters.js'
 import { changes, claimNext, copyStanding, isDecided, isMine, update } from '../lib/reviews.js'
 import { session } from '../lib/session.js'
@@ -11,8 +11,8 @@ export const views = {
   open: ['Open', 'open'],
   mine: ['Mine', 'assigned'],
   assigned: ['Assigned', 'assigned'],
-  confirmed: ['Confirmed', 'confirmed'],
-  dismissed: ['Dismissed', 'dismissed'],
+  confirmed: ['Fraud', 'confirmed'],
+  dismissed: ['Not fraud', 'dismissed'],
 }
 
 const whose = view => ({ state: views[view][1], assignee: view === 'mine' ? session.subject : null })
@@ -38,8 +38,7 @@ export function follow(place, query, { signal, current, onChange, onJoin, onLoad
   let isLoaded = false
   let hasMore = false
   let coversFrom = null
-  let hasCases = true
-  const isGrouped = () => hasCases && query.get('show') !== 'alerts'
+  const isGrouped = () => query.get('show') !== 'alerts'
   const sort = () => (Object.hasOwn(orders, query.get('sort')) ? query.get('sort') : 'score')
   /** The server has applied the filters to the alerts that it gave. */
   const isHere = alert => alert.state === state && (place !== 'mine' || isMine(alert))
@@ -103,10 +102,6 @@ export function follow(place, query, { signal, current, onChange, onJoin, onLoad
         ? await get('/cases', { ...caseConditions(query), ...common }, signal)
         : await get('/alerts', { ...conditions(query), ...common }, signal)
     } catch (problem) {
-      if (own === turn && isGrouped() && lacksCases(problem)) {
-        hasCases = false
-        return await load()
-      }
       if (!signal.aborted && own === turn) onProblem(problem)
     }
     if (own !== turn) return

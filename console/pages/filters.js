@@ -21,11 +21,11 @@ export const orders = {
 
 /** By name in the API. `test` is for alerts that come live. */
 const filters = {
-  show: { title: 'Show', choices: { alerts: 'single alerts' }, unset: 'cases' },
+  show: { title: 'Show', choices: { alerts: 'every single alert' }, unset: 'cases' },
   decision: {
     title: 'Decision',
-    choices: { block: decisions.block, any: 'any' },
-    unset: 'needs a verdict',
+    choices: { review: decisions.review, block: decisions.block, any: 'also single blocks' },
+    unset: 'as usual',
     test: (alert, value) => (alert.transaction.decision === 'block') === (value === 'block'),
   },
   min_score: {
@@ -68,13 +68,16 @@ export const chosen = query =>
       .map(key => [key, query.get(key)]),
   )
 
-/** The filters as parameters of the API. Blocked payments need no verdict, so they are left out unless asked for. */
+/**
+ * The filters as parameters of the API for alerts. Only cases know which blocks need a verdict, so a list of single
+ * alerts has all, and a new block joins a list of cases with its next reading.
+ */
 export function conditions(query) {
-  const { decision = 'review', show: _, ...others } = chosen(query)
+  const { show, decision = show ? 'any' : 'review', ...others } = chosen(query)
   return decision === 'any' ? others : { decision, ...others }
 }
 
-/** The same for cases. Several blocked payments are an attack, which does need a verdict. */
+/** The same for cases. A block needs a verdict if it was charged, or if it is part of an attack. */
 export function caseConditions(query) {
   const { decision, show: _, ...others } = chosen(query)
   return decision === 'any' ? { single_blocks: true, ...others } : { decision, ...others }

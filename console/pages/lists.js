@@ -1,11 +1,12 @@
 // The lists that rules use, and their entries.
 
+import { allowancesPanel } from '../lib/allowance.js'
 import { get, path } from '../lib/api.js'
 import { blocksPanel } from '../lib/block.js'
 import { count, date, h, loaded, name, number, sheet, table, time } from '../lib/dom.js'
 import { ask, change, notify } from '../lib/messages.js'
 import { link } from '../lib/payments.js'
-import { isSupervisor, may } from '../lib/session.js'
+import { isSupervisor } from '../lib/session.js'
 
 /** What the entries of each kind are. */
 const kinds = {
@@ -27,6 +28,8 @@ const caveat = kind => wider[kind] && ` Rules may still match it by ${wider[kind
 /** The page of an entry, by the kind of its list. */
 const pages = { user: 'customers', merchant: 'merchants', device: 'devices', ip: 'addresses' }
 const pageOf = (kind, value) => !(kind === 'ip' && value.includes('/')) && pages[kind]
+/** The standard rules have these lists, and blocks do the same. So they show only once somebody has made them. */
+const likeBlocks = ['blocked_users', 'blocked_devices']
 /** How many entries are shown at once. */
 const pageLength = 100
 
@@ -37,16 +40,14 @@ async function allLists(signal) {
   const [{ lists }, { rules }] = await Promise.all([get('/lists', {}, signal), get('/rules', {}, signal)])
   const [, section = ''] = /^lists:(.*\n(?:(?:[ \t#].*)?\n)*)/m.exec(rules) ?? []
   const named = [...section.replace(/#.*/g, '').matchAll(/[\s{,]([a-z][a-z0-9_]*): *(\w+)/gm)]
-    .filter(([, name]) => !lists.some(list => list.name === name))
+    .filter(([, name]) => !lists.some(list => list.name === name) && !likeBlocks.includes(name))
     .map(([, name, kind]) => ({ name, kind, description: '', entries: 0, isNew: true }))
   return [...lists, ...named].sort((a, b) => (a.name < b.name ? -1 : 1))
 }
 
-const addEntries = ({ name, kind, isNew }, entries, details) =>
-  isNew
-    ? change('PUT', path`/lists/${name}`, { kind, entries, ...details }, { headers: { 'If-None-Match': '*' } })
-    : // An entry that is there keeps its end unless it gets another one.
-      change('POST', path`/lists/${name}/entries`, { entries, until: 'never', ...details })
+// An entry that is there keeps its end unless it gets another one.
+const addEntries = ({ name }, entries, details) =>
+  change('POST', path`/lists/${name}/entries`, { entries, until: 'never', ...details })
 
 export const show = (main, { id, query, signal }) =>
   id ? showList(main, id, query, signal) : showLists(main, query, signal)
@@ -68,7 +69,7 @@ function showLists(main, query, signal) {
       'label',
       null,
       'Name',
-      h('input', { name: 'name', pattern: '[a-z][a-z0-9_]{0,63}', required: true, placeholder: 'blocked_users' }),
+      h('input', { name: 'name', pattern: '[a-z][a-z0-9_]{0,63}', required: true, placeholder: 'watched_cards' }),
     ),
     h(
       'label',
@@ -85,19 +86,23 @@ function showLists(main, query, signal) {
   )
   main.append(
     h('h1', null, 'Lists'),
-    h('p', { class: 'lead' }, 'Rules look them up. A change counts for the next payment.'),
+    h(
+      'p',
+      { class: 'lead' },
+      'Who is blocked, who is allowed, and what rules look up. A change counts for the next payment.',
+    ),
     h(
       'div',
       { class: 'columns' },
       h(
         'div',
         null,
-        h(
-          'section',
-          { class: 'sheet' },
+        blocksPanel(Number(query.get('from')) || 0, signal),
+        allowancesPanel(Number(query.get('allowances')) || 0, signal),
+        sheet(
+          'Lists of the rules',
           loaded(signal, () => allLists(signal), listTable),
         ),
-        may('analyst') && blocksPanel(Number(query.get('from')) || 0, signal),
       ),
       isSupervisor() && h('div', null, sheet('New list', create)),
     ),
@@ -314,9 +319,7 @@ export function listsWith(kind, value, signal) {
         signal,
         () => Promise.all([get('/lists', { contains: value, kind }, signal), isSupervisor() && allLists(signal)]),
         ([{ lists }, all]) => [
-          lists.length
-            ? h('ul', { class: 'entries' }, lists.map(entryOf))
-            : h('p', null, 'On no list.', caveat(kind)),
+          lists.length ? h('ul', { class: 'entries' }, lists.map(entryOf)) : h('p', null, 'On no list.', caveat(kind)),
           all && addTo(all.filter(list => isOffered(list) && !lists.some(other => other.name === list.name))),
         ],
       ),
@@ -349,6 +352,7 @@ export function listsWith(kind, value, signal) {
   const addTo = lists => {
     if (!lists.length) return null
     const { reason, days, read } = detailFields()
+    days.value = '30'
     const choice = h(
       'select',
       { 'aria-label': 'List' },

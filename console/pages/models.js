@@ -1,7 +1,7 @@
 // The models, how well they do, and which one decides.
 
 import { get, path } from '../lib/api.js'
-import { count, date, facts, h, loaded, name, number, percent, sheet, table, time } from '../lib/dom.js'
+import { count, date, facts, fold, h, loaded, name, number, percent, sheet, table, time } from '../lib/dom.js'
 import { healthFacts, healthTables, trainingNews } from '../lib/health.js'
 import { ask, change } from '../lib/messages.js'
 import { isSupervisor } from '../lib/session.js'
@@ -43,7 +43,7 @@ function training({ training: step, next_training: next }) {
 const inUse = ({ models }) => ['active', 'shadow'].flatMap(state => models.filter(model => model.state === state))
 
 /** What the active model and the one in shadow have shown. */
-export function results(all) {
+function results(all) {
   const used = inUse(all)
   if (!used.some(model => model.state === 'active')) used.unshift(null)
   const parts = used.map(model =>
@@ -97,7 +97,11 @@ const content = all =>
           ? list(all.models)
           : h('p', null, 'None yet. ', h('code', null, 'redoubt train'), ' makes one.'),
       ),
-      inUse(all).map(model => model.health && sheet(`Health of the ${model.state} model`, healthTables(model))),
+      inUse(all).map(
+        model =>
+          model.health &&
+          h('section', { class: 'sheet' }, fold(`Health of the ${model.state} model`, healthTables(model))),
+      ),
     ),
     h('div', null, sheet('Next training', training(all)), sheet('History', history(all))),
   )

@@ -7,13 +7,14 @@ import { get } from '../lib/api.js'
 import { blockState } from '../lib/block.js'
 import { count, h, loaded, number, table } from '../lib/dom.js'
 import {
-  customerLink,
   customerOf,
+  isFraud,
   link,
   merchantName,
   merchantOf,
   money,
   otherPartyOf,
+  personLink,
   sendsMoney,
 } from '../lib/payments.js'
 import { scanning } from './search.js'
@@ -21,16 +22,11 @@ import { scanning } from './search.js'
 const [firstRows, eventsAtOnce] = [10, 1000]
 
 const receivesMoney = ({ kind }) => kind === 'incoming' || kind === 'refund'
-const isFraud = event => event.label?.label === 'fraud'
 
-function wentThrough({ outcome, decision, reasons }) {
-  if (outcome) return outcome === 'authorised'
-  if (reasons.some(({ code }) => code.startsWith('import.'))) return false
-  return ['approve', 'review'].includes(decision) || reasons.some(({ code }) => code === 'mode.import')
-}
+const wentThrough = event => event.course === 'went_through'
 
 /** How events are grouped, and the link for a group. */
-const byCustomer = { key: customerOf, cell: event => customerLink(customerOf(event)) }
+const byCustomer = { key: customerOf, cell: personLink }
 const byMerchant = {
   key: event => JSON.stringify([otherPartyOf(event), event.merchant_id || event.merchant]),
   cell: event =>
@@ -82,7 +78,7 @@ export function moneyOf(id, signal) {
   const ofOthers = events => {
     const transfers = events.filter(event => otherPartyOf(event) && event.user_id !== id)
     if (!transfers.length) return null
-    payeeBlock ??= blockState('merchant', id, signal, { label: 'Block this payee' })
+    payeeBlock ??= blockState('merchant', id, signal, 'Block this payee')
     return [
       flow('Sent by other customers', 'From', transfers.filter(sendsMoney), byCustomer),
       flow('Received by other customers', 'To', transfers.filter(receivesMoney), byCustomer),

@@ -1,14 +1,13 @@
-// How many payments and alerts there are, and how well rules, models and analysts do.
+// Whether anything waits, what fraud costs, and whether something is going on right now.
 
 import { get } from '../lib/api.js'
 import { bars, grouped } from '../lib/bars.js'
-import { duration, h, keyFigures, loaded, name, number, percent, sheet, table } from '../lib/dom.js'
+import { firstSteps, hasNoPayments } from '../lib/business.js'
+import { age, h, keyFigures, loaded, number } from '../lib/dom.js'
+import { recentFigures, roughly } from '../lib/figures.js'
 import { hint } from '../lib/forms.js'
-import { results } from './models.js'
-import { zone } from './search.js'
 import { may } from '../lib/session.js'
-import { aboutShareConfirmed, days, shareConfirmed, statistics } from '../lib/statistics.js'
-import { busiest, totals } from './totals.js'
+import { zone } from './search.js'
 
 /** The title, the API's step, the seconds and the number of bars, and what one bar is. */
 const spans = {
@@ -20,175 +19,86 @@ const spans = {
 
 export function show(main, { query, signal }) {
   document.title = 'Overview · Redoubt'
+  main.append(h('h1', null, 'Overview'))
+  if (hasNoPayments()) return main.append(firstSteps())
   const span = Object.hasOwn(spans, query.get('span')) ? query.get('span') : 'day'
+  const loadFigures = () =>
+    Promise.all([
+      get('/cases', { state: 'open', sort: 'oldest', limit: 1 }, signal),
+      get('/alerts/budget', {}, signal),
+      recentFigures(signal),
+    ])
+  const tab = ([key, [title]]) =>
+    h('a', { href: `#/overview?span=${key}`, 'aria-current': key === span && 'page' }, title)
+  const loadActivity = () => get('/activity', { step: spans[span][1] }, signal)
   main.append(
-    h('h1', null, 'Overview'),
-    loaded(signal, () => Promise.all([statistics(), get('/alerts/budget', {}, signal)]), head, 60),
     h(
       'div',
-      { class: 'columns' },
+      { id: 'overview', class: 'stack' },
+      loaded(signal, loadFigures, figures, 60),
       h(
-        'div',
-        null,
+        'section',
+        { class: 'sheet' },
         h(
-          'section',
-          { class: 'sheet' },
-          h(
-            'nav',
-            { class: 'tabs', 'aria-label': 'Time' },
-            Object.entries(spans).map(([key, [title]]) =>
-              h('a', { href: `#/overview?span=${key}`, 'aria-current': key === span ? 'page' : null }, title),
-            ),
-          ),
-          totals(spans[span][2] * spans[span][3], signal),
-          loaded(
-            signal,
-            () => get('/activity', { step: spans[span][1] }, signal),
-            all => activity(all, spans[span]),
-            20,
-          ),
+          'div',
+          { class: 'title' },
+          h('h2', null, `Payments per ${spans[span][4]}`),
+          h('nav', { class: 'tabs', 'aria-label': 'Time' }, Object.entries(spans).map(tab)),
         ),
-        sheet(
-          `Rules, ${days} days`,
-          loaded(signal, statistics, ({ rules }) => ruleTable(rules), 60),
-          hint(aboutShareConfirmed()),
-        ),
-      ),
-      h(
-        'div',
-        null,
-        may('analyst') &&
-          sheet(
-            'Busiest right now',
-            loaded(signal, () => get('/activity/busiest', {}, signal), busiest, 30),
-          ),
-        sheet(
-          'Waiting alerts',
-          loaded(signal, statistics, ({ waiting }) => ages(waiting), 60),
-        ),
-        sheet(
-          'Models',
-          loaded(signal, () => get('/models', {}, signal), results, 60),
-        ),
-        sheet(
-          `Analysts, ${days} days`,
-          loaded(signal, statistics, ({ analysts }) => work(analysts), 60),
-        ),
+        loaded(signal, loadActivity, all => activity(all, spans[span]), 20),
       ),
     ),
   )
 }
 
-const sum = (list, key) => list.reduce((all, entry) => all + entry[key], 0)
-
-function head([{ waiting, analysts }, { last_day }]) {
-  const old = sum(
-    waiting.filter(age => age.from_minutes >= 1440),
-    'alerts',
-  )
-  const [confirmed, dismissed] = [sum(analysts, 'confirmed'), sum(analysts, 'dismissed')]
-  const share = shareConfirmed({ confirmed, dismissed })
+function figures([{ total, cases }, { last_day: day }, { since, report, problem }]) {
+  const linked = (page, text) => (page === 'report' || may('analyst') ? h('a', { href: `#/${page}` }, text) : text)
+  const money = key => roughly(report?.total.figures[key], report?.currency)
+  const rate = report?.total.figures.chargeback_rate
+  const heldBack =
+    day?.held_back > 0 && h('strong', { class: 'bad' }, `${number(day.held_back)} approved for lack of budget`)
   return keyFigures(
-    ['Waiting alerts', h('a', { href: '#/queue' }, number(sum(waiting, 'alerts')))],
-    ['Waiting for over a day', old ? h('strong', { class: 'bad' }, number(old)) : '0'],
-    ['Payments in 24 hours', last_day && number(last_day.payments)],
-    ['For review', last_day && number(last_day.chosen + last_day.ruled + (last_day.clear ?? 0))],
     [
-      'Approved for lack of budget',
-      last_day?.held_back > 0 && h('strong', { class: 'bad' }, number(last_day.held_back)),
+      'Waiting for a verdict',
+      linked('queue', number(total)),
+      hint(
+        total ? `the oldest for ${age(cases[0].alert.created_at).replace('now', 'under a minute')}` : 'nothing to do',
+      ),
     ],
-    ['Blocked', last_day && number(last_day.blocked)],
     [
-      `Alerts confirmed, ${days} days`,
-      share !== null && percent(share),
-      h('small', null, ` ${number(confirmed)} of ${number(confirmed + dismissed)}`),
+      'Payments in 24 hours',
+      linked('payments', day ? number(day.payments) : '–'),
+      day && hint(`${number(day.chosen + day.ruled + day.clear)} for review, ${number(day.blocked)} blocked`),
+      heldBack && hint(heldBack),
+    ],
+    [
+      `Fraud losses since ${since}`,
+      linked('report', money('losses')),
+      hint(problem ?? (rate !== undefined && `chargeback rate ${(100 * rate).toFixed(2)} %, still rising`)),
+    ],
+    [
+      `Stopped since ${since}`,
+      linked('report', money('stopped')),
+      report && hint(`and ${money('stopped_good')} of good money`),
     ],
   )
 }
 
 function activity(all, [, , seconds, count, unit]) {
   const { start, step, approve, review, block, challenge = [] } = grouped(all, seconds, count)
-  const payments = approve.map((value, i) => value + review[i] + block[i] + (challenge[i] ?? 0))
+  const series = [
+    ['block', 'blocked', block],
+    ['review', 'for review', review],
+    ...(challenge.some(Boolean) ? [['challenge', 'challenged', challenge]] : []),
+    ['payments', 'approved', approve],
+  ]
   return [
-    h('h2', null, `Payments per ${unit}`),
-    bars(`Payments per ${unit}`, { start, step, series: [['payments', 'payments', payments]] }),
-    h('h2', null, `Alerts per ${unit}`),
-    bars(`Alerts per ${unit}`, {
-      start,
-      step,
-      series: [
-        ['review', 'for review', review],
-        ['block', 'blocked', block],
-      ],
-    }),
+    bars(`Payments per ${unit}`, { start, step, series }),
     h(
       'p',
-      { class: 'chart quiet' },
-      h('span', { class: 'key review' }),
-      ' for review ',
-      h('span', { class: 'key block' }),
-      ` blocked · by time of arrival, in ${zone}`,
+      { class: 'legend' },
+      series.map(([kind, title]) => h('span', null, h('span', { class: `key ${kind}` }), title)),
+      `Events of all kinds, by their time of arrival in ${zone}`,
     ),
-    challenge.some(Boolean) && [
-      h('h2', null, `Challenges per ${unit}`),
-      bars(`Challenges per ${unit}`, { start, step, series: [['challenge', 'challenged', challenge]] }),
-    ],
   ]
 }
-
-const minutes = value => duration(60 * value)
-
-function ages(waiting) {
-  const most = Math.max(...waiting.map(age => age.alerts), 1)
-  return table(
-    'Waiting alerts by age',
-    ['Age', '', 'Alerts'],
-    waiting.map(({ from_minutes, alerts }, i) => {
-      const next = waiting[i + 1]?.from_minutes
-      const text = from_minutes
-        ? next
-          ? `${minutes(from_minutes)} to ${minutes(next)}`
-          : `over ${minutes(from_minutes)}`
-        : `under ${minutes(next)}`
-      return [
-        from_minutes ? h('a', { href: `#/queue?older_than_minutes=${from_minutes}&sort=oldest` }, text) : text,
-        h('meter', { min: 0, max: most, value: alerts, 'aria-hidden': 'true' }),
-        number(alerts),
-      ]
-    }),
-  )
-}
-
-/** How many of each rule's alerts were confirmed. */
-const ruleTable = rules =>
-  rules.length
-    ? table(
-        'Rules',
-        ['Rule', 'Share confirmed', '', 'Alerts', 'Confirmed', 'Dismissed'],
-        rules.map(rule => {
-          const share = shareConfirmed(rule)
-          return [
-            h('a', { href: `#/queue?decision=any&rule=${rule.rule}` }, name(rule.rule)),
-            share === null ? '–' : percent(share),
-            share !== null && h('meter', { min: 0, max: 1, value: share, 'aria-hidden': 'true' }),
-            number(rule.alerts),
-            number(rule.confirmed),
-            number(rule.dismissed),
-          ]
-        }),
-      )
-    : h('p', null, 'No alerts yet.')
-
-const work = analysts =>
-  analysts.length
-    ? table(
-        'Analysts',
-        ['Analyst', 'Confirmed', 'Dismissed', 'Notes'],
-        analysts.map(({ author, confirmed, dismissed, notes }) => [
-          name(author),
-          number(confirmed),
-          number(dismissed),
-          number(notes),
-        ]),
-      )
-    : h('p', null, 'Nobody has decided an alert yet.')

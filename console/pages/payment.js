@@ -1,36 +1,31 @@
 // One payment or case, and what an analyst needs to judge it. The queue shows it beside its list.
 
-import { call, get, path } from '../lib/api.js'
-import { blockButton, mayBlock } from '../lib/block.js'
+import { labelActions, reviewActions } from '../lib/actions.js'
+import { allowanceState, askToAllow, mayAllow } from '../lib/allowance.js'
+import { get, path } from '../lib/api.js'
 import { contents } from '../lib/case.js'
-import { alertsIn, itemOf, sums, tiesOf, wholeCase } from '../lib/cases.js'
-import { customer, merchant, otherAlerts, shared } from '../lib/context.js'
-import { ago, facts, h, name, replace, time } from '../lib/dom.js'
+import { alertsIn, itemOf, sums, wholeCase } from '../lib/cases.js'
+import { otherAlerts } from '../lib/context.js'
+import { details, reviewList } from '../lib/details.js'
+import { count, fold, h, name, replace, shortID, time } from '../lib/dom.js'
+import { evidence } from '../lib/evidence.js'
 import { bind } from '../lib/keys.js'
-import { sharing } from '../lib/links.js'
 import { notify } from '../lib/messages.js'
+import { fateText } from '../lib/order.js'
 import {
-  customerLink,
-  customerOf,
   decision,
-  fieldLink,
-  fieldText,
+  detailOf,
   headline,
-  ignoresBlock,
   isAlert,
-  isDetail,
   kindOf,
   label,
-  link,
-  merchantName,
   merchantOf,
-  networkOf,
-  score,
-  sendsMoney,
+  personLink,
+  personName,
+  showsMerchant,
 } from '../lib/payments.js'
-import { reasons } from '../lib/reasons.js'
-import { changes, claimNext, copyStanding, isDecided, isMine, perform, reopen } from '../lib/reviews.js'
-import { verdictSource } from '../lib/session.js'
+import { reasons, strongest } from '../lib/reasons.js'
+import { changes, claimNext, copyStanding, isDecided, isMine, perform, reopen, stateNames } from '../lib/reviews.js'
 
 export const pageOf = item => `#/${item.summary ? 'cases' : 'payments'}/${item.id}`
 
@@ -42,10 +37,22 @@ const titleOf = item =>
 export const reviewKeys = act => ({
   c: ['Confirm fraud', () => act('confirm')],
   b: ['Confirm fraud and block', () => act('block')],
-  d: ['Dismiss', () => act('dismiss')],
+  d: ['Not fraud', () => act('dismiss')],
   a: ['Assign to me, or give it back', () => act('take')],
   n: ['Add a note', () => act('note')],
   u: ['Undo your last verdict', reopen],
+})
+
+/** `current` returns the payment, alert or case in front of the analyst. */
+export const allowKey = current => ({
+  l: [
+    'Allow the customer',
+    () => {
+      const item = current()
+      if (item && !item.summary && mayAllow(item.transaction)) return askToAllow(item.transaction)
+      notify('Choose one payment that was stopped and is no known fraud.', { isError: true })
+    },
+  ],
 })
 
 export async function show(main, { page, id, signal }) {
@@ -63,18 +70,21 @@ export async function show(main, { page, id, signal }) {
     h('h1', { class: 'unseen' }, alert.summary ? 'Case' : kindOf(alert.transaction)),
     h(
       'p',
-      { class: 'buttons' },
+      { class: 'buttons title' },
       h('a', { href: '#/queue' }, 'Back to the queue'),
       h('button', { id: 'next', type: 'button', onclick: next }, 'Take the next ', h('kbd', null, 'g')),
     ),
     h('div', { class: 'view sheet' }, view(alert, signal, act)),
   )
-  bind({ g: ['Take the next open case or alert', next], ...(alert.state && reviewKeys(act)) }, signal)
+  bind(
+    { g: ['Take the next open case or alert', next], ...allowKey(() => alert), ...(alert.state && reviewKeys(act)) },
+    signal,
+  )
 }
 
 /** An approved or challenged payment has no alert, and neither has an imported one. */
 async function load(idOrReference, signal) {
-  const transaction = await get(path`/transactions/${idOrReference}`, {}, signal)
+  const transaction = await get(path`/transactions/${idOrReference}`, { consistency: 'linearizable' }, signal)
   const id = transaction.transaction_id
   if (!isAlert(transaction)) return { id, transaction }
   return await get(path`/alerts/${id}`, {}, signal).catch(problem => {
@@ -83,49 +93,97 @@ async function load(idOrReference, signal) {
   })
 }
 
+function standing(item) {
+  if (item.state === 'assigned') return ['assigned to ', isMine(item) ? 'you' : name(item.assignee)]
+  return stateNames[item.state] ?? item.state
+}
+
+const linkedTitle = item =>
+  location.hash === pageOf(item) ? titleOf(item) : h('a', { href: pageOf(item) }, titleOf(item))
+
+/** The parts of a line, with dots between them. */
+const line = (...parts) => parts.filter(Boolean).map((part, i) => [i > 0 && ' · ', part])
+
+function caseHead(item) {
+  const { customer_count: customers, charged_count: charged = 0 } = item.summary
+  return [
+    h('p', { class: 'who' }, customers > 1 ? count(customers, 'customer') : personLink(item.transaction)),
+    h('h2', null, linkedTitle(item)),
+    h('p', { class: 'standing' }, standing(item)),
+    h('p', { class: 'bad', hidden: !charged }, `${count(charged, 'blocked payment')} went through all the same.`),
+    h('ol', { class: 'reasons' }, h('li', null, h('span', { class: 'sentence' }, strongest(item.transaction)))),
+  ]
+}
+
 function caseView(item, signal, act) {
-  const head = h('div', { class: 'head' }, heading(item, act))
+  const head = h('div', { class: 'head' })
+  const refresh = () => replace(head, ...caseHead(item), ...reviewActions(item, act))
   // Its notes are with its first alert.
   const history = h('div')
   const loadReviews = async () => {
     const { reviews } = await get(path`/alerts/${item.id}`, { consistency: 'linearizable' }, signal).catch(() => ({}))
-    if (reviews?.length) history.replaceChildren(h('h3', null, 'Reviews of the case'), reviewList(reviews))
+    if (reviews?.length) history.replaceChildren(reviewList(reviews))
   }
   const onChange = ({ detail }) => {
     if (detail.id !== item.id) return
-    replace(head, ...heading(item, act))
+    refresh()
     if (!detail.isWaiting) loadReviews()
   }
   changes.addEventListener('change', onChange, { signal })
+  refresh()
   loadReviews()
   return h(
     'article',
     { id: 'whole-case', 'aria-label': 'Case' },
     head,
-    contents(item, signal),
     history,
-    h('h2', null, 'The alert with the highest score'),
+    contents(item, signal),
+    h('h3', { class: 'apart' }, 'The alert with the highest score'),
     view(item.summary.alert, signal),
   )
+}
+
+/** Who, how much, the decision, and what has become of the order. `isPart`: it is shown within a case. */
+function paymentHead(alert, isPart) {
+  const payment = alert.transaction
+  const person = detailOf(payment, 'person')?.value
+  const merchant = showsMerchant(payment) && h('small', null, ' at ', merchantOf(payment))
+  return [
+    h(
+      'p',
+      { class: 'who' },
+      line(person !== personName(payment) && person && name(person), personLink(payment)),
+      !payment.user_id && detailOf(payment, 'email') && h('small', null, ' guest'),
+    ),
+    h(isPart ? 'h4' : 'h2', null, linkedTitle(alert), merchant, ' ', decision(payment), ' ', label(payment)),
+    h(
+      'p',
+      { class: 'standing' },
+      line(
+        payment.reference && shortID(payment.reference),
+        time(payment.occurred_at),
+        alert.state ? h('span', { id: 'state' }, standing(alert)) : 'no alert',
+      ),
+    ),
+    h('p', null, fateText(payment, isDecided(alert) || Boolean(payment.label))),
+  ]
 }
 
 /** `act` gets an action for `perform`. An alert within a case has none. */
 export function view(alert, signal, act) {
   if (alert.summary) return caseView(alert, signal, act)
   const payment = alert.transaction
-  const head = h('div', { class: act ? 'head' : 'subhead' })
-  const reviews = h('div')
-  const elsewhere = h('span')
-  const data = h('div', null, details(payment), ownFields(payment))
+  const [head, actions, reviews, data] = [h('div', { class: 'head' }), h('div'), h('div'), h('div')]
   const refresh = () => {
-    replace(head, ...heading(alert, act))
-    reviews.replaceChildren(...(alert.reviews?.length ? [h('h3', null, 'Reviews'), reviewList(alert.reviews)] : []))
+    replace(head, ...paymentHead(alert, !act))
+    if (act) replace(actions, ...(alert.state ? reviewActions(alert, act) : labelActions(alert)))
+    reviews.replaceChildren(alert.reviews?.length ? reviewList(alert.reviews) : '')
+    data.replaceChildren(h('div', null, details(alert.transaction)))
   }
   const reload = async () => {
     const now = await get(path`/alerts/${alert.id}`, {}, signal)
     copyStanding(now, alert)
     // The label and the outcome may come later than the alert.
-    if (now.transaction.outcome !== payment.outcome) data.firstChild.replaceWith(details(now.transaction))
     alert.transaction = now.transaction
     refresh()
   }
@@ -143,194 +201,17 @@ export function view(alert, signal, act) {
     )
     if (!alert.reviews) reload().catch(() => {})
   }
+  const found = evidence(payment, signal)
   return h(
     'article',
     { id: 'payment', 'data-id': alert.id, 'aria-label': headline(payment) },
-    head,
+    h('div', null, head, allowanceState(payment, signal), reasons(payment, found.linkOf), actions, reviews),
     h(
       'div',
       null,
-      reasons(payment, { impossible_travel: elsewhere }),
-      reviews,
-      data,
-      sharing(customerOf(payment), signal),
-    ),
-    h(
-      'div',
-      null,
-      customer(alert, signal, elsewhere),
       act && payment.user_id ? otherAlerts(payment.user_id, signal, alert) : null,
-      merchantName(payment) && merchant(payment, signal),
-      payment.device_id && shared('devices', payment.device_id, payment, signal),
-      payment.ip && shared('addresses', payment.ip, payment, signal),
+      found.element,
+      fold('Details', data),
     ),
   )
 }
-
-function heading(alert, act) {
-  const payment = alert.transaction
-  const button = (id, key, text, kind) =>
-    h(
-      'button',
-      { id, type: 'button', class: kind, 'aria-disabled': alert.isWaiting ? 'true' : null, onclick: () => act(id) },
-      text,
-      ' ',
-      h('kbd', null, key),
-    )
-  const blocking = button('block', 'b', 'Confirm and block')
-  blocking.hidden = true
-  mayBlock().then(may => {
-    blocking.hidden = !may || !tiesOf(alert).length
-  })
-  const reopening = alert.summary ? 'Reopen' : 'Reopen for me'
-  const buttons = h(
-    'p',
-    { class: 'buttons verdict' },
-    button('confirm', 'c', 'Confirm fraud', alert.state === 'confirmed' ? 'chosen' : !isDecided(alert) && 'danger'),
-    blocking,
-    button('dismiss', 'd', 'Dismiss', alert.state === 'dismissed' ? 'chosen' : !isDecided(alert) && 'main'),
-    button('take', 'a', isMine(alert) ? 'Give back' : isDecided(alert) ? reopening : 'Assign to me'),
-    button('note', 'n', 'Note'),
-  )
-  const title = location.hash === pageOf(alert) ? titleOf(alert) : h('a', { href: pageOf(alert) }, titleOf(alert))
-  const state =
-    alert.state === 'assigned'
-      ? ['assigned to ', isMine(alert) ? 'you' : name(alert.assignee)]
-      : alert.state === 'confirmed'
-        ? 'confirmed as fraud'
-        : alert.state
-  if (alert.summary) {
-    const standing = ['highest score ', h('b', null, payment.score.toFixed(2)), ' · ', state]
-    return [h('h2', null, title), h('p', { class: 'standing' }, standing), buttons]
-  }
-  return [
-    h(act ? 'h2' : 'h3', null, title, merchantName(payment) && [' at ', merchantOf(payment)]),
-    h(
-      'p',
-      { class: 'standing' },
-      decision(payment),
-      score(payment) === 'rule' ? ' by a rule' : [' score ', h('b', null, score(payment))],
-      payment.outcome === 'declined' && [' · ', h('b', null, 'declined')],
-      ignoresBlock(payment) && [' · ', h('b', null, 'authorised in spite of the block')],
-      payment.user_id ? ' · customer ' : ' · ',
-      customerLink(customerOf(payment)),
-      alert.state ? [' · ', h('span', { id: 'state' }, state), ` · raised ${ago(alert.created_at)}`] : ' · no alert',
-      ' ',
-      label(payment),
-    ),
-    !act ? '' : alert.state ? buttons : labelButtons(payment),
-  ]
-}
-
-/** For payments without an alert: what was missed teaches the engine. */
-function labelButtons(payment) {
-  const source = verdictSource()
-  const button = (value, text) =>
-    h(
-      'button',
-      {
-        type: 'button',
-        disabled: payment.label?.label === value,
-        onclick: async event => {
-          event.target.disabled = true
-          try {
-            await call(value ? 'POST' : 'DELETE', path`/transactions/${payment.transaction_id}/label`, {
-              body: value ? { label: value, source } : undefined,
-              repeat: true,
-            })
-            notify(value ? `Labelled as ${value}.` : 'The verdict is taken back.')
-          } catch (problem) {
-            event.target.disabled = false
-            notify(problem.message, { isError: true })
-          }
-        },
-      },
-      text,
-    )
-  return h(
-    'p',
-    { class: 'buttons' },
-    button('fraud', 'Label as fraud'),
-    button('legitimate', 'Label as legitimate'),
-    payment.label?.source.startsWith('review:') && button(null, 'Take the verdict back'),
-    payment.device_id && blockButton('device', payment.device_id, { label: 'Block the device' }),
-  )
-}
-
-/** The verdict on a case begins by assigning it, also to whoever has it already. */
-const isRenewal = ({ action, assignee, note }, before) =>
-  action === 'assign' && !note && before?.state === 'assigned' && before.assignee === assignee
-
-const reviewList = reviews =>
-  h(
-    'ol',
-    { class: 'reviews' },
-    reviews
-      .filter((review, i) => !isRenewal(review, reviews[i - 1]))
-      .toReversed()
-      .map(review =>
-        h(
-          'li',
-          null,
-          time(review.reviewed_at),
-          ' ',
-          name(review.author),
-          ' ',
-          review.action === 'assign'
-            ? review.assignee === review.author
-              ? 'took it'
-              : review.assignee
-                ? ['assigned it to ', name(review.assignee)]
-                : 'opened it again'
-            : ({ confirm: 'confirmed the fraud', dismiss: 'dismissed it', close: 'closed it' }[review.action] ??
-                'wrote'),
-          review.note && h('blockquote', { dir: 'auto' }, review.note),
-        ),
-      ),
-  )
-
-function ownField([key, value]) {
-  const text = fieldText(value)
-  const isValue = Boolean(text) && typeof value !== 'boolean'
-  const shown = isValue && isDetail(key) ? fieldLink({ field: key, value: text }) : name(text)
-  return [key, shown, ' ', isValue && blockButton(`fields.${key}`, text)]
-}
-
-const ownFields = ({ fields }) =>
-  fields &&
-  h(
-    'section',
-    { 'aria-labelledby': 'fields' },
-    h('h3', { id: 'fields' }, 'Fields'),
-    facts(...Object.entries(fields).map(ownField)),
-  )
-
-const countries = new Intl.DisplayNames('en', { type: 'region' })
-
-const blockable = (title, kind, value) => Boolean(value) && [title, name(value), ' ', blockButton(kind, value)]
-
-const details = payment =>
-  h(
-    'section',
-    { 'aria-labelledby': 'details' },
-    h('h3', { id: 'details' }, kindOf(payment)),
-    facts(
-      ['Time', time(payment.occurred_at)],
-      ['Reference', payment.reference && name(payment.reference)],
-      ["Provider's reference", payment.provider_reference && name(payment.provider_reference)],
-      ['Outcome', payment.outcome, payment.outcome_code && [', code ', name(payment.outcome_code)]],
-      ['Location', payment.location ? name(payment.location) : null],
-      ['Country', payment.country && `${countries.of(payment.country)} (${payment.country})`],
-      ['Channel', payment.channel?.replace('_', ' ')],
-      payment.device_id && [
-        'Device',
-        link('devices', payment.device_id),
-        ' ',
-        blockButton('device', payment.device_id),
-      ],
-      payment.ip && ['IP address', link('addresses', payment.ip), ' ', blockButton('ip', payment.ip)],
-      blockable('Network', 'network', networkOf(payment.ip)),
-      sendsMoney(payment) && blockable('Payee', 'merchant', payment.merchant_id || payment.merchant),
-      ['Id', payment.transaction_id],
-    ),
-  )

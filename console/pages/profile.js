@@ -5,10 +5,20 @@ import { blockState } from '../lib/block.js'
 import { casesWith } from '../lib/case.js'
 import { timeline } from '../lib/chart.js'
 import { guestNote, otherAlerts, record } from '../lib/context.js'
-import { count, h, name, number, sheet, table } from '../lib/dom.js'
+import { count, h, name, number, sheet, shortID, table } from '../lib/dom.js'
 import { links } from '../lib/links.js'
 import { listsWith } from './lists.js'
-import { customerLink, customersOf, decisions, isPaymentID, kinds, networkOf, payments } from '../lib/payments.js'
+import {
+  customerLink,
+  customersOf,
+  decisions,
+  isPaymentID,
+  kinds,
+  networkOf,
+  payments,
+  personLink,
+  personName,
+} from '../lib/payments.js'
 import { moneyOf } from './money.js'
 import { chosen, filterForm, paymentList } from './search.js'
 
@@ -31,7 +41,7 @@ export async function show(main, { page, id, query, signal }) {
   const asCustomer = h('p', { hidden: true }, 'It takes part in transfers, and may be the customer ', customerLink(id))
   const customers = h('div')
   const listsWithName = h('div')
-  const heading = h('h1', null, `${title} `, name(id))
+  const heading = h('h1', null, `${title} `, shortID(id))
   main.append(
     h(
       'article',
@@ -40,37 +50,37 @@ export async function show(main, { page, id, query, signal }) {
         'div',
         { class: 'title' },
         heading,
-        list && blockState(list, id, signal, { label: isMerchant ? 'Block this payee' : 'Block …' }),
-        network && blockState('network', network, signal, { label: 'Block this network' }),
+        list && blockState(list, id, signal, isMerchant ? 'Block this payee …' : 'Block …'),
+        network && blockState('network', network, signal, 'Block this network …'),
       ),
       h(
         'div',
-        { class: 'columns' },
+        { class: 'stack' },
+        (isCustomer || isMerchant) &&
+          sheet(
+            'Record',
+            isGuest ? guestNote() : record(isCustomer ? 'users' : 'merchants', id, signal),
+            isCustomer && otherAlerts(id, signal),
+            page === 'merchants' && asCustomer,
+          ),
         h(
           'div',
-          null,
-          (isCustomer || isMerchant) &&
-            sheet(
-              'Record',
-              isGuest ? guestNote() : record(isCustomer ? 'users' : 'merchants', id, signal),
-              isCustomer && otherAlerts(id, signal),
-              page === 'merchants' && asCustomer,
-            ),
-          sheet(
-            'Payments',
-            h('nav', { class: 'tabs', 'aria-label': 'Decision' }, [['', 'all'], ...Object.entries(decisions)].map(tab)),
-            h('details', { open }, h('summary', null, 'Filters'), filterForm(query, field)),
-            paymentList({ ...others, decision, [field]: id }, signal, { without, above }),
+          { class: 'columns' },
+          h('div', null, isMerchant ? customers : sheet('Who else', links(page, id, signal))),
+          h(
+            'div',
+            null,
+            isMerchant && sheet('Cases', casesWith({ [field]: id }, signal)),
+            isCustomer && !isGuest && sheet('Money in and out', moneyOf(id, signal)),
+            list && sheet('Lists', listsWith(list, id, signal)),
+            listsWithName,
           ),
         ),
-        h(
-          'div',
-          null,
-          isMerchant && sheet('Cases', casesWith({ [field]: id }, signal)),
-          isMerchant ? customers : sheet('Who else', links(page, id, signal)),
-          isCustomer && !isGuest && sheet('Money in and out', moneyOf(id, signal)),
-          list && sheet('Lists', listsWith(list, id, signal)),
-          listsWithName,
+        sheet(
+          'Payments',
+          h('nav', { class: 'tabs', 'aria-label': 'Decision' }, [['', 'all'], ...Object.entries(decisions)].map(tab)),
+          h('details', { class: 'fold', open }, h('summary', null, 'Filters'), filterForm(query, field)),
+          paymentList({ ...others, decision, [field]: id }, signal, { without, above }),
         ),
       ),
     ),
@@ -79,6 +89,8 @@ export async function show(main, { page, id, query, signal }) {
   function above(transactions) {
     if (isMerchant) customers.replaceChildren(customersIn(transactions))
     asCustomer.hidden = !transactions.some(payment => payment.channel === 'transfer')
+    const person = isCustomer && transactions.map(personName).find(text => text !== id && !text.startsWith('guest '))
+    if (person) heading.replaceChildren(`${title} `, name(person), ' ', h('small', null, shortID(id)))
     const merchant = transactions.find(payment => payment.merchant)?.merchant
     if (page === 'merchants' && merchant && !listsWithName.hasChildNodes()) {
       heading.replaceChildren(`${title} `, name(merchant), ' ', h('small', null, name(id)))
@@ -91,9 +103,9 @@ export async function show(main, { page, id, query, signal }) {
 function customersIn(transactions) {
   const customers = customersOf(transactions)
   const rows = customers
-    .slice(0, 20)
-    .map(([id, all, suspicious]) => [
-      customerLink(id),
+    .slice(0, 8)
+    .map(([payment, all, suspicious]) => [
+      personLink(payment),
       number(all),
       suspicious ? h('strong', { class: 'bad' }, number(suspicious)) : '0',
     ])

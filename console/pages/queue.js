@@ -1,13 +1,13 @@
 // The cases and single alerts that wait for a verdict: their list, its keys, and the current one beside it.
 
+import { firstSteps, hasNoPayments } from '../lib/business.js'
 import { alertsIn } from '../lib/cases.js'
 import { age, count, h, name, number, replace, time } from '../lib/dom.js'
 import { follow, views } from './feed.js'
 import { chosen, filterBar, ownViews } from './filters.js'
-import { hint } from '../lib/forms.js'
 import { bind } from '../lib/keys.js'
 import { notify } from '../lib/messages.js'
-import { pageOf, reviewKeys, view } from './payment.js'
+import { allowKey, pageOf, reviewKeys, view } from './payment.js'
 import { isDecided, perform } from '../lib/reviews.js'
 import { cells } from './rows.js'
 
@@ -76,15 +76,7 @@ export function show(main, { query, signal }) {
   const counts = Object.fromEntries(Object.keys(views).map(id => [id, h('b')]))
   const tabs = h('nav', { id: 'views', 'aria-label': 'Views' })
   const bar = h('div', { id: 'bar' })
-  const foot = h('p', { id: 'foot' })
-  // A block's alert needs no verdict, and stays so if the application lets the payment through.
-  const unstopped = hint(
-    h(
-      'a',
-      { href: '#/payments?decision=block&course=went_through' },
-      'Find payments that went through in spite of a block',
-    ),
-  )
+  const foot = h('div', { id: 'foot' })
   const filtering = filterBar(query, next => {
     history.replaceState(null, '', `#/queue${next.size ? `?${next}` : ''}`)
     query = next
@@ -93,11 +85,12 @@ export function show(main, { query, signal }) {
     render()
   })
   const isWide = matchMedia('(min-width: 1100px)')
+  const steps = hasNoPayments() && firstSteps()
   main.append(
     h(
       'div',
       { id: 'desk' },
-      h('div', { id: 'list' }, h('h1', { class: 'unseen' }, 'Queue'), tabs, filtering.box, bar, list, foot, unstopped),
+      h('div', { id: 'list' }, h('h1', { class: 'unseen' }, 'Queue'), tabs, filtering.box, bar, list, foot),
       panel,
     ),
   )
@@ -166,7 +159,7 @@ export function show(main, { query, signal }) {
         ? [
             h('strong', null, `${number(selected.size)} selected`),
             button('confirm-selected', 'Confirm fraud', () => act('confirm')),
-            button('dismiss-selected', 'Dismiss', () => act('dismiss')),
+            button('dismiss-selected', 'Not fraud', () => act('dismiss')),
             button('take-selected', 'Assign to me', () => act('take')),
             button('clear', 'Clear', () => selectAll(false)),
           ]
@@ -186,6 +179,7 @@ export function show(main, { query, signal }) {
           : isFiltered
             ? 'No alerts here with these filters. New ones appear by themselves.'
             : 'No alerts here. New ones appear by themselves.',
+      steps && isLoaded && !order.length && !isWide.matches ? steps : '',
       hasMore && !isLongest ? button('more', 'Show more', feed.showMore) : '',
       hasMore && isLongest ? 'Filter to see others.' : '',
       coversFrom
@@ -234,7 +228,7 @@ export function show(main, { query, signal }) {
       alert
         ? view(alert, AbortSignal.any([signal, shownAlert.signal]), action => act(action, [alert]))
         : feed.extent().isLoaded
-          ? h('p', { class: 'empty' }, 'Nothing waits here. New alerts appear by themselves.')
+          ? steps || h('p', { class: 'empty' }, 'Nothing waits here. New alerts appear by themselves.')
           : '',
     )
     panel.scrollTop = 0
@@ -289,12 +283,14 @@ export function show(main, { query, signal }) {
   }
 
   isWide.addEventListener('change', showCurrent, { signal })
+  isWide.addEventListener('change', renderBar, { signal })
 
   bind(
     {
       j: ['Next row', () => move(1)],
       k: ['Previous row', () => move(-1)],
       ...reviewKeys(act),
+      ...allowKey(() => feed.item(current)),
       g: ['Take the next open case or alert', next],
       x: ['Select the row', () => select(current)],
       o: ['Open it on a page of its own', open],

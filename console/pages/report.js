@@ -1,7 +1,9 @@
 // What fraud has cost and what was stopped, by the month in which the payments occurred, and each rule's part.
 
 import { call, get, pause } from '../lib/api.js'
-import { amount, count, digits, h, keyFigures, loaded, number, sheet, table } from '../lib/dom.js'
+import { firstSteps, hasNoPayments } from '../lib/business.js'
+import { amount, count, digits, fold, h, keyFigures, loaded, number, sheet, table } from '../lib/dom.js'
+import { roughly } from '../lib/figures.js'
 import { button, choice, columns, field, form, go, hint, saveFile } from '../lib/forms.js'
 import { notify } from '../lib/messages.js'
 import { monthAfter, monthBars, monthName, spanName, startOf, withGaps } from '../lib/months.js'
@@ -23,6 +25,7 @@ function periods() {
 
 export function show(main, { query, signal }) {
   document.title = 'Report · Redoubt'
+  if (hasNoPayments()) return main.append(h('h1', null, 'Report'), firstSteps())
   const usual = periods()
   const named = Object.hasOwn(usual, query.get('period')) ? query.get('period') : 'recent'
   const [from, to] = query.get('from') || query.get('to') ? [query.get('from'), query.get('to')] : usual[named].slice(1)
@@ -72,7 +75,9 @@ export function show(main, { query, signal }) {
           ),
         ),
       ),
-      choices(wanted),
+      Object.assign(fold('Other months, payouts or another currency', choices(wanted)), {
+        open: !period || Boolean(wanted.kind || wanted.currency),
+      }),
       status,
       loaded(signal, () => load(wanted, status, signal), render),
     ),
@@ -168,26 +173,35 @@ function content(report, wanted, month) {
       ),
     ),
     parts.element,
-    sheet('How it is counted', definitions(kind)),
+    h('section', { class: 'sheet' }, fold('How it is counted', definitions(kind))),
   ]
 }
 
 function summary({ kind, currency, total: { figures } }) {
   // The table has the exact sums.
-  const money = ({ amount: sum }) => amount({ amount: sum < 1000 ? sum : Number(sum).toFixed(0), currency })
+  const money = total => roughly(total, currency)
+  const { losses, flagged_losses: flagged, stopped_good: good, enforcing_cost: cost } = figures
   return keyFigures(
-    ['Authorised', money(figures.authorised), hint(count(figures.authorised.payments, kind))],
     [
       'Fraud losses',
-      money(figures.losses),
-      hint(`${count(figures.losses.payments, kind)}, ${number(figures.flagged_losses.payments)} of them flagged`),
+      money(losses),
+      hint(`${count(losses.payments, kind)}, ${number(flagged.payments)} of them flagged`),
     ],
     ['Stopped', money(figures.stopped), hint(`${money(figures.stopped_frauds)} of it known fraud`)],
-    ['Chargeback rate', share(figures.chargeback_rate, 2), hint(`fraud rate ${share(figures.fraud_rate, 2)}`)],
-    ['Reviews', number(figures.reviews.payments), hint(`${share(figures.review_rate, 2)} of all ${kind}s`)],
-    ['Precision', share(figures.precision, 1), hint(`of flagged ${kind}s`)],
+    ['Good money stopped', money(good), good && hint(`${count(good.payments, 'block')} found to be no fraud`)],
+    [
+      'Enforcing would cost',
+      money(cost),
+      cost && hint(`${count(cost.payments, 'block')} went through, no known fraud`),
+    ],
+    ['Chargeback rate', share(figures.chargeback_rate, 2), hint(`of ${money(figures.authorised)} authorised`)],
+    ['Precision', share(figures.precision, 1), hint(`${count(figures.reviews.payments, 'review')}`)],
   )
 }
+
+/** A node of version 0.4 lacks some totals. */
+const sumOf = total => (total ? digits(total.amount) : '–')
+const sizeOf = total => (total ? number(total.payments) : '–')
 
 function charts({ kind, currency, months, total }) {
   const value = key => figures => Number(figures[key].amount)
@@ -242,6 +256,8 @@ function monthTable({ kind, months, total }, open) {
     'Of them flagged',
     'Chargeback rate',
     'Stopped',
+    'Good money stopped',
+    'Enforcing would cost',
     'Reviews',
     'Precision',
   ]
@@ -265,6 +281,8 @@ function monthTable({ kind, months, total }, open) {
           digits(figures.flagged_losses.amount),
           share(figures.chargeback_rate, 2),
           digits(figures.stopped.amount),
+          sumOf(figures.stopped_good),
+          sumOf(figures.enforcing_cost),
           number(figures.reviews.payments),
           share(figures.precision, 1),
         ]
@@ -301,12 +319,26 @@ function ruleParts({ kind, currency, months, total }, span, first) {
         id ? title(id) : h('b', null, 'The model alone'),
         digits(figures.stopped.amount),
         digits(figures.stopped_frauds.amount),
+        sumOf(figures.stopped_good),
+        sumOf(figures.enforcing_cost),
         digits(figures.losses.amount),
         number(figures.attempts.payments),
+        sizeOf(figures.blocked),
         number(figures.reviews.payments),
         share(figures.precision, 1),
       ])
-    const titles = ['Rule', 'Stopped', 'Of it known fraud', 'Fraud losses', kinds[kind], 'Reviews', 'Precision']
+    const titles = [
+      'Rule',
+      'Stopped',
+      'Of it known fraud',
+      'Good money stopped',
+      'Enforcing would cost',
+      'Fraud losses',
+      kinds[kind],
+      'Blocked, or would be',
+      'Reviews',
+      'Precision',
+    ]
     list.replaceChildren(
       rows.length
         ? table('Rules and model', titles, rows)
@@ -353,7 +385,9 @@ const definitions = kind =>
       'Fraud losses': `The authorised ${kind}s that are labelled as fraud. The fraud rate is their share, by number.`,
       Flagged: 'The decision was review, block or a challenge with an alert, enforced or not.',
       'Chargeback rate': 'Like the fraud rate, but without the frauds whose label an analyst gave.',
-      Stopped: `The ${kind}s that a block kept from going through, good ones too, and the frauds that failed after a review or a challenge.`,
+      Stopped: `The ${kind}s that a block kept from going through, and the frauds that failed after a review or a challenge. Most have no label, so some may be good.`,
+      'Good money stopped': 'The blocks that were then found to be no fraud. They are not part of Stopped.',
+      'Enforcing would cost': `The ${kind}s with the decision block that went through and are no known fraud: observed, imported, or charged all the same.`,
       Precision: `The share of frauds among the flagged ${kind}s that have a label or went through. One without a chargeback counts as good.`,
     }).map(([term, meaning]) => h('div', null, h('dt', null, term), h('dd', null, meaning))),
   )

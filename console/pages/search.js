@@ -1,27 +1,30 @@
 // Finds payments by the filters in the page's address, and labels them together.
 
 import { get, once } from '../lib/api.js'
+import { firstSteps, hasNoPayments } from '../lib/business.js'
 import { count, h, loaded, number, replace, time } from '../lib/dom.js'
 import { go } from '../lib/forms.js'
 import { ask, change, notify } from '../lib/messages.js'
-import { decisions, events, money, nounFor, paymentTable, summary } from '../lib/payments.js'
+import { decisions, events, labels, money, nounFor, paymentTable, summary } from '../lib/payments.js'
 import { verdictSource } from '../lib/session.js'
+import { busiest } from './busiest.js'
 
 const sum = { type: 'number', min: 0, step: 'any' }
 const moment = { type: 'datetime-local', max: '9999-01-01T00:00' }
 export const zone = Intl.DateTimeFormat().resolvedOptions().timeZone
 /** By name in the API: the title, and choices or attributes. */
 const filters = {
-  contains: ['Part of a name'],
+  contains: ['Name, e-mail address or id'],
   user_id: ['Customer'],
   merchant: ['Merchant'],
   merchant_id: ['Merchant id'],
   device_id: ['Device'],
   ip: ['IP address'],
+  network: ['Network', { placeholder: '192.0.2.0/24' }],
   reference: ['Reference'],
   field: ['Own field', { placeholder: 'name:value' }],
   decision: ['Decision', { choices: decisions }],
-  label: ['Label', { choices: { fraud: 'fraud', legitimate: 'legitimate', none: 'none' } }],
+  label: ['Label', { choices: { ...labels, none: 'none' } }],
   course: [
     'Course',
     { choices: { went_through: 'went through', stopped: 'stopped', declined: 'declined', waiting: 'waiting' } },
@@ -36,7 +39,7 @@ const filters = {
   to: [`Before (${zone})`, moment],
 }
 /** The others show when they are set or asked for. */
-const usual = new Set(['contains', 'reference', 'field', 'decision', 'label', 'min_amount'])
+const usual = new Set(['contains', 'decision', 'label', 'min_amount'])
 
 export const chosen = query =>
   Object.fromEntries([...query].filter(([key, text]) => text && Object.hasOwn(filters, key)))
@@ -172,11 +175,16 @@ async function labelAll(list) {
     `Label ${count(list.length, nounFor(list))}`,
     [
       h('p', null, [money(list), summary(list)].filter(Boolean).join(', '), '.'),
-      h('p', null, `Only the listed ones. This closes their alerts and replaces ${count(labelled, 'label')}.`),
+      h(
+        'p',
+        null,
+        `Only the listed ones. This closes their alerts and replaces ${count(labelled, 'label')}.`,
+        ' Your system is told to cancel or release what it holds.',
+      ),
     ],
     [
       ['fraud', 'Fraud', 'danger'],
-      ['legitimate', 'Legitimate'],
+      ['legitimate', 'Not fraud'],
     ],
   )
   if (!label) return
@@ -194,8 +202,12 @@ async function labelAll(list) {
 
 export function show(main, { query, signal }) {
   document.title = 'Payments · Redoubt'
+  const conditions = chosen(query)
+  const isChosen = Object.keys(conditions).length > 0
   main.append(
     h('h1', null, 'Payments'),
-    h('div', { class: 'sheet' }, filterForm(query), paymentList(chosen(query), signal)),
+    hasNoPayments() && !isChosen
+      ? firstSteps()
+      : h('div', { class: 'sheet' }, filterForm(query), !isChosen && busiest(signal), paymentList(conditions, signal)),
   )
 }

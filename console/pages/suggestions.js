@@ -16,8 +16,8 @@ function total({ payments, money }) {
   return [number(payments), hint(sums.join(' + '))]
 }
 
-/** A sheet. `onChange` is called when a proposal has become a rule. */
-export function suggestionsPanel(signal, onChange) {
+/** A sheet. */
+export function suggestionsPanel(signal) {
   if (!may('analyst')) return ''
   const status = h('p', { role: 'status' })
   const list = h('div', { id: 'suggestions' })
@@ -65,7 +65,6 @@ export function suggestionsPanel(signal, onChange) {
       if (!answer) return
       notify(`${id} runs in shadow: it counts hits and decides nothing.`)
       await load()
-      onChange?.()
     }
     return h(
       'div',

@@ -277,6 +277,17 @@ class Page:
             self.call("Input.dispatchKeyEvent", type="keyDown" if text else "rawKeyDown", text=text, **shared)
             self.call("Input.dispatchKeyEvent", type="keyUp", **shared)
 
+    def tab_to(self, role: str, name: str) -> None:
+        """Presses Tab until the first such element has the focus."""
+        element = self.until(lambda: self.find(role, name), f'there is a {role} "{name}"')[0]
+        wanted = self.call("DOM.resolveNode", backendNodeId=element)["object"]["objectId"]
+        question = "function () { return this === document.activeElement }"
+        for _ in range(100):
+            if self.call("Runtime.callFunctionOn", objectId=wanted, functionDeclaration=question)["result"]["value"]:
+                return
+            self.press("Tab")
+        raise AssertionError(f'the Tab key does not reach the {role} "{name}"')
+
     def write(self, text: str) -> None:
         """Types or pastes into what has the focus."""
         self.call("Input.insertText", text=text)

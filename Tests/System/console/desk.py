@@ -13,6 +13,7 @@ from browser import PROGRAM, Browser, Page
 from clusters import SharedClusterTest
 
 RUN = f"{time.time_ns() // 1_000_000:x}"
+UNFOLD = "document.querySelectorAll('details').forEach(part => { part.open = true })"
 # Nothing has changed for a moment, and nothing is awaited.
 SETTLED = """new Promise(resolve => {
     let timer

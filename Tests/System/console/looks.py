@@ -20,6 +20,10 @@ REPEATED = """[...document.querySelectorAll('tbody, #words, #queue')].flatMap(li
         [part.tagName, part.classList, part.getAttributeNames(), !part.textContent]).join()
     return [...Map.groupBy(list.children, shape).values()].flatMap(rows => rows.slice(1))
 })"""
+# Names that are cut off, and tables of payments that hide a column behind their edge.
+CUT = """[...document.querySelectorAll('main bdi, main .payments')]
+    .filter(part => part.checkVisibility() && part.scrollWidth > part.clientWidth + 1 && part.clientWidth > 0)
+    .map(part => part.outerHTML.slice(0, 200))"""
 ALL = {"rules": {"target-size": {"enabled": True}}}
 # What depends on the width of the window and on its colours.
 SOME = {"runOnly": ["color-contrast", "scrollable-region-focusable", "target-size"]}
@@ -41,3 +45,4 @@ class LookTest(ConsoleTest):
                     left_out = REPEATED if IS_SHORT else "[]"
                     self.assertEqual(page.evaluate(FINDINGS % (left_out, json.dumps(options))), [])
                     self.assertLessEqual(page.evaluate("document.documentElement.scrollWidth"), width)
+                    self.assertEqual(page.evaluate(CUT), [])

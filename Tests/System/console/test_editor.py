@@ -20,7 +20,7 @@ rules:
 class EditorTests(LookTest):
     def test_it_opens_on_the_rules_and_wraps_them(self) -> None:
         desk = self.log_in("olga", "supervisor")
-        desk.show("rules")
+        desk.show("rules/text")
         page = desk.page
         page.see("Valid: ", "ratio_to_last")
         first = f"[...{COPY}.children].find(line => line.offsetTop >= {COPY}.scrollTop).textContent"
@@ -35,7 +35,7 @@ class EditorTests(LookTest):
 
     def test_names_are_completed_and_found_and_the_draft_stays(self) -> None:
         desk = self.log_in("olga", "supervisor")
-        desk.show("rules")
+        desk.show("rules/text")
         page = desk.page
         page.see("Valid: ", "ratio_to_last")
         page.evaluate(f"{TEXT}.focus(); {TEXT}.select()")
@@ -57,7 +57,7 @@ class EditorTests(LookTest):
         self.assertEqual(page.evaluate(f"{COPY}.innerText"), whole)
         desk.show("models")
         page.see("Next training")
-        desk.show("rules")
+        desk.show("rules/text")
         page.see("Valid: 1 rule,")
         self.assertEqual(page.evaluate(f"{TEXT}.value"), whole)
         page.evaluate(f"{TEXT}.focus(); {TEXT}.selectionStart = {len(whole)}")

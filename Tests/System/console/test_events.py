@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 
-from desk import RUN, Desk
+from desk import RUN, UNFOLD, Desk
 from looks import LookTest
 
 RULES = """lists: {bad_networks: ip}
@@ -56,14 +56,18 @@ class EventTests(LookTest):
         desk.page.click("link", "^challenged$")
         self.check(desk, "1 payment: 0 alerts,")
         desk.show(f"payments/{customer}")
-        self.check(desk, "challenged by a rule", "no alert")
+        self.check(desk, "The customer was challenged", "no alert")
         self.search(desk, order)
+        desk.page.see("The order was declined.")
+        desk.page.evaluate(UNFOLD)
         self.check(desk, order, "Austria (AT)", "declined, code 51", "prepaid\nfalse", "age\n0", "<b>ada</b>")
         desk.page.see(str(fields["account"]))
         self.look(desk.page, "payment-with-fields")
 
         viewer = self.watched(Desk(self.browser, self.office.url, self.nodes.token("vic", "viewer"), "link"))
-        viewer.page.until(lambda: viewer.page.find("image", r"^challenges per .*\. [1-9]"), "the chart has challenges")
+        viewer.page.until(
+            lambda: viewer.page.find("image", r"^payments per .* [1-9]\d* challenged"), "the chart has challenges"
+        )
         viewer.show(f"payments/{paid}")
         viewer.page.see('takes the role "analyst"')
         masked = viewer.page.evaluate(f"fetch('/transactions/{paid}').then(answer => answer.json())")
@@ -89,7 +93,7 @@ class EventTests(LookTest):
         desk.page.forgive(f"^network: .* 404 .*/users/new-{RUN}/profile")
         desk.show("queue", rule="risky", sort="newest", show="alerts")
         desk.page.click("option", "account change")
-        self.check(desk, "A guest has no record", "4 other customers", f"guest {guest[-6:]}")
+        self.check(desk, "4 other events: 4 customers", f"guest {guest[-6:]}")
         self.assertNotIn("more open alert", desk.page.text())
         self.look(desk.page, "queue-with-events")
         desk.page.press("d")
@@ -107,8 +111,10 @@ class EventTests(LookTest):
         self.assertFalse(desk.page.find("link", "^203"))
         desk.page.click("link", "^192.0.2.99")
         self.check(desk, "IP address 192.0.2.99", "bad_networks")
-        desk.show("rules")
-        desk.page.see("Valid: ", "cards_on_ip\t90 min")
+        desk.show("rules/text")
+        desk.page.see("Valid: ")
+        desk.page.evaluate(UNFOLD)
+        desk.page.see("cards_on_ip\t90 min")
         desk.page.evaluate("document.querySelector('textarea').select()")
         desk.page.write(RULES.replace("challenge", "block"))
         # The check and the comparison follow the typing, and move the button.

@@ -1,10 +1,10 @@
-"""The page of all payments, and the money and the busiest devices of the overview."""
+"""The page of all payments, and what leads from one to others."""
 
 from __future__ import annotations
 
 from urllib.parse import urlencode
 
-from desk import RUN
+from desk import RUN, UNFOLD
 from looks import LookTest
 
 
@@ -44,8 +44,9 @@ class FindingTests(LookTest):
         desk.page.see(f"one-{RUN}", f"two-{RUN}")
         self.look(desk.page, "payments-of-a-card")
         desk.page.click("link", f"^one-{RUN}$")
-        desk.page.see("Fields")
-        desk.page.click("link", f"^ada.{RUN}@")
+        desk.page.see("Details")
+        desk.page.evaluate(UNFOLD)
+        desk.page.evaluate("document.querySelector('#payment dd a[href*=email]').click()")
         desk.page.see("More filters", f"one-{RUN}")
         self.assertNotIn(f"two-{RUN}", desk.page.text())
 
@@ -67,7 +68,7 @@ class FindingTests(LookTest):
         desk.page.see("has become part of this case")
         self.assertEqual(desk.current({later}), earlier)
 
-    def test_payments_are_found_labelled_together_and_added_up(self) -> None:
+    def test_payments_are_found_and_labelled_together(self) -> None:
         device, shop = f"tablet-{RUN}", f"Fjord {RUN}"
         self.office.list_merchant("watched_merchants", shop)
         own = {"user_id": f"{RUN}Mára.Novak", "merchant": "Kiosk", "device_id": device, "ip": "192.0.2.61"}
@@ -82,6 +83,8 @@ class FindingTests(LookTest):
         for query, expected in (
             ({"contains": "MÁRA"}, {small, large}),
             ({"contains": "gol"}, {large}),
+            ({"network": "192.0.2.9"}, {small, large, refund}),
+            ({"network": "192.0.3.0/24"}, set()),
             ({"field": "card"}, {small, large}),
             ({"field": "card:a:1"}, {small}),
             ({"country": "norway"}, {large}),
@@ -99,7 +102,7 @@ class FindingTests(LookTest):
         desk.page.click("button", "^more filters$")
         desk.page.click("textbox", "^device$")
         desk.page.write(device)
-        desk.page.click("textbox", "^part of a name$")
+        desk.page.click("textbox", "^name, e-mail")
         desk.page.write(f"{RUN}mára")
         desk.page.press("Enter")
         desk.page.see("2 payments: 1 customer", device, "192.0.2.61")
@@ -112,5 +115,7 @@ class FindingTests(LookTest):
         desk.show("merchant-names/Kiosk", device_id=device, kind="refund")
         desk.page.see("1 event: 1 customer")
         self.look(desk.page, "merchant-filtered")
-        desk.show("overview")
-        desk.page.see("Fraud rate", "2,310.50 NOK", "Busiest right now")
+        desk.show("payments")
+        desk.page.see("Busiest devices")
+        desk.page.evaluate(UNFOLD)
+        desk.page.see("Payments\tCustomers\tAlerts")

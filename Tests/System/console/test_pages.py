@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from desk import RUN
+from back_office import BackOffice
+from desk import RUN, Desk
 from looks import LookTest
 
 
@@ -28,9 +29,27 @@ class PageTests(LookTest):
             # A thousand rows would take the check half a minute.
             desk.show(place, **({"merchant": jewels["merchant"]} if place in ("queue", "payments") else {}))
             self.look(desk.page, place)
+        desk.show("rules/text")
+        self.look(desk.page, "rules-text")
         for kind, key in things.items():
             desk.show(f"{kind}/{key}")
             self.look(desk.page, f"{kind}-one")
+
+    def test_a_new_cluster_says_what_to_do_first_and_a_shop_is_not_named(self) -> None:
+        nodes = self.cluster()
+        nodes.script("up", "--no-sample", "--nodes", 1)
+        office = BackOffice(nodes)
+        desk = self.watched(Desk(self.browser, office.url, nodes.token("ada", "analyst")))
+        for place in ("overview", "payments", "report", "queue"):
+            desk.show(place)
+            desk.page.see("No payment has come yet", "redoubt import")
+        self.look(desk.page, "first-steps")
+        desk.page.resize(1440, 900)
+        shop = {"merchant": "Corner Books", "fields": {"email": "ada@example.org"}}
+        office.pay([shop | {"user_id": "cus_da2fdaef48418f"}, shop])
+        desk.show("payments")
+        desk.page.see("Time\tCustomer\tAmount\tDecision\tCountry\n", "ada@example.org")
+        self.assertNotRegex(desk.page.text(), "Corner Books|cus_")
 
     def test_dialogs_errors_and_empty_pages_are_accessible(self) -> None:
         login = self.browser.open(f"{self.office.url}/console/")

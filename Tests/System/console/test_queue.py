@@ -10,7 +10,7 @@ from decimal import Decimal
 from urllib.parse import urlencode
 
 from back_office import Payment
-from desk import RUN, Desk, card_test
+from desk import RUN, UNFOLD, Desk, card_test
 from looks import LookTest
 from programs import IS_SHORT, PROGRAM
 from waiting import eventually
@@ -39,7 +39,10 @@ class QueueTests(LookTest):
 
         desk = self.log_in("ada")
         self.assertEqual(desk.current(set()), first["id"])
-        desk.page.see(payment["user_id"], payment["merchant"], *(reason["text"] for reason in payment["reasons"]))
+        desk.page.see("Details")
+        desk.page.evaluate(UNFOLD)
+        # The page gives each reason a capital.
+        desk.page.see(payment["merchant"], *(reason["text"][1:] for reason in payment["reasons"]))
         for paid in [payment, *before]:
             desk.page.see(paid["merchant"], f"{Decimal(paid['amount']):,} {paid['currency']}")
 
@@ -63,12 +66,12 @@ class QueueTests(LookTest):
             alerts = sum(payment["decision"] != "approve" for payment in stored())
             desk.page.see(f"1 case with {alerts} alerts", f"{alerts} of {alerts} have the device {device}")
         approved = f"{len(attack) - alerts} approved payment"
-        desk.page.see(approved, "More than 50 customers use the device")
+        desk.page.see(approved)
         self.look(desk.page, "queue-with-case")
         desk.page.resize(1440, 900)
 
         desk.page.press("b")
-        desk.page.see(f"Label {approved}", f"Block the device {device}")
+        desk.page.see(f"Label {approved}", f"Block the device {device}", f"would have stopped {len(attack)} payments.")
         self.look(desk.page, "dialog-case")
         desk.page.press("Enter")
         desk.page.see(f"The device {device} is blocked", "No alerts here")
@@ -93,9 +96,7 @@ class QueueTests(LookTest):
         alert = self.office.pay([usual, usual, usual | {"merchant": shop, "amount": 440, "location": "Lima, Peru"}])[-1]
         desk = self.log_in("ada")
         desk.show(f"payments/{alert}")
-        desk.page.see("The 2 payments before this one", "Largest\n20.00 EUR", "DE (2)\n", "another country (DE, ")
-        points = re.findall(r"(\d\.\d\d) points", desk.page.text())
-        self.assertEqual(points, sorted(points, reverse=True))
+        desk.page.see("The 2 payments before this one", "Largest\n20.00 EUR", "DE (2)\n", "another country")
 
     def test_the_largest_expected_loss_comes_first(self) -> None:
         shop = f"Loss {RUN}"
@@ -106,10 +107,10 @@ class QueueTests(LookTest):
         desk.page.choose("^order$", "expected_loss")
         desk.page.until(lambda: desk.page.evaluate(ROWS) == [case["id"] for case in cases], "the rows are sorted")
 
-    def test_blocked_payments_show_only_when_asked_for(self) -> None:
+    def test_a_blocked_payment_waits_only_if_it_was_charged(self) -> None:
         shop = f"Barred {RUN}"
         self.office.list_merchant("blocked_merchants", shop)
-        self.office.pay([{"user_id": f"Mallory {RUN}", "merchant": shop, "outcome": "authorised"}])
+        [paid] = self.office.pay([{"user_id": f"Mallory {RUN}", "merchant": shop}])
         every, review, block = (
             self.office.ask("GET", f"/alerts/counts{query}")["open"]
             for query in ("", "?decision=review", "?decision=block")
@@ -117,9 +118,10 @@ class QueueTests(LookTest):
         self.assertEqual(every, review + block)
         desk = self.queue(shop, 0)
         desk.show("queue", merchant=shop, decision="any")
-        desk.page.see("1 alert", f"Mallory {RUN}", "Blocked, but authorised")
-        desk.page.click("link", "in spite of a block")
-        desk.page.see("More filters", f"Mallory {RUN}")
+        desk.page.see("1 alert", f"Mallory {RUN}", "The order was refused.")
+        self.office.ask("POST", f"/transactions/{paid}/outcome", '{"outcome": "authorised"}')
+        desk.show("queue", merchant=shop)
+        desk.page.see("1 alert", "blocked, but charged", "went through in spite of the block", "Refund it")
 
     def decide(self, desk: Desk, count: int, third: Callable[[], None] = lambda: None) -> dict[str, str]:
         """Decides alerts by keyboard as fast as the page follows, and runs `third` after a third of them."""
@@ -196,9 +198,9 @@ class QueueTests(LookTest):
         self.office.ask("POST", f"/alerts/{theirs}/review", '{"action":"confirm"}')
         desk.page.click("button", "^select all$")
         desk.page.press("d")
-        desk.page.see("Dismiss 5 alerts?")
+        desk.page.see("Mark 5 alerts as not fraud?")
         desk.page.press("Enter")
-        desk.page.see("Dismissed: 4 alerts", "Changed by somebody else")
+        desk.page.see("Not fraud: 4 alerts", "Changed by somebody else")
         for alert in alerts:
             expected = ("local-operator", "confirm") if alert == theirs else ("ada", "dismiss")
             self.assertEqual(self.office.verdicts(alert), [expected])

@@ -17,10 +17,11 @@ CELLS = """[...document.querySelectorAll('[aria-label="%s"] tbody tr')].map(row 
 
 
 def cells(figures: dict[str, Any]) -> list[str]:
-    money = [f"{Decimal(figures[key]['amount']):,}" for key in ("authorised", "losses", "flagged_losses", "stopped")]
+    keys = ("authorised", "losses", "flagged_losses", "stopped", "stopped_good", "enforcing_cost")
+    money = [f"{Decimal(figures[key]['amount']):,}" for key in keys]
     precision = f"{100 * figures['precision']:.1f} %" if "precision" in figures else "\N{EN DASH}"
     rate = f"{100 * figures['chargeback_rate']:.2f} %"
-    return [*money[:3], rate, money[3], str(figures["reviews"]["payments"]), precision]
+    return [*money[:3], rate, *money[3:], str(figures["reviews"]["payments"]), precision]
 
 
 class ReportTests(LookTest):
@@ -55,7 +56,7 @@ class ReportTests(LookTest):
         self.assertEqual(
             page.evaluate(CELLS % "Months"), [["Apr 2021", *april], gap, ["Jan 2021", *january], ["Total", *total]]
         )
-        part = ["watched_merchant", "0.00", "0.00", "1,200.00", "2", "2", "50.0 %"]
+        part = ["watched_merchant", "0.00", "0.00", "0.00", "0.00", "1,200.00", "2", "0", "2", "50.0 %"]
         self.assertIn(part, page.evaluate(CELLS % "Rules and model"))
 
         folder = Path(self.enterContext(tempfile.TemporaryDirectory()))

@@ -8,7 +8,7 @@ import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import quote
 
-from desk import RUN, ConsoleTest, Desk
+from desk import RUN, UNFOLD, ConsoleTest, Desk
 from programs import IS_SHORT
 
 NAMES = [
@@ -28,8 +28,6 @@ LOOSE = """(text => {
     }
     return found
 })"""
-
-UNFOLD = "document.querySelectorAll('details').forEach(part => { part.open = true })"
 
 ELSEWHERE = b"""<!doctype html><title>Elsewhere</title>
 <form method="post" enctype="text/plain" target="frame"><input name="body"></form><iframe name="frame"></iframe>"""
@@ -62,10 +60,14 @@ class SafetyTests(ConsoleTest):
     def check_text(self, desk: Desk, name: str, place: str, **query: str) -> None:
         with self.subTest(place=place.split("/")[0], name=name):
             desk.show(place, **query)
-            desk.settle()
-            desk.page.until(lambda: desk.page.evaluate(UNFOLD) or name in desk.page.text(), "the name is shown")
-            self.assertEqual(desk.page.evaluate("document.querySelectorAll('.planted').length"), 0)
-            self.assertEqual(desk.page.evaluate(f"{LOOSE}({json.dumps(name)})"), [])
+            self.check_shown(desk, name)
+
+    def check_shown(self, desk: Desk, name: str) -> None:
+        desk.settle()
+        desk.page.until(lambda: desk.page.evaluate(UNFOLD) or name in desk.page.text(), "the name is shown")
+        desk.settle()
+        self.assertEqual(desk.page.evaluate("document.querySelectorAll('.planted').length"), 0)
+        self.assertEqual(desk.page.evaluate(f"{LOOSE}({json.dumps(name)})"), [])
 
     def test_names_from_outside_show_as_text(self) -> None:
         for number, text in enumerate([f"{NAMES[1]} {NAMES[0]}"] if IS_SHORT else NAMES):
@@ -74,21 +76,38 @@ class SafetyTests(ConsoleTest):
             token = self.nodes.token(name, "operator")
             self.office.list_merchant("watched_merchants", name)
             fields = ("user_id", "merchant", "merchant_id", "device_id", "location", "reference")
-            own = {"fields": {"note": name}, "outcome": "authorised", "outcome_code": name[:64].strip()}
+            details = dict.fromkeys(("note", "email", "card", "customer_name", "shipping_address"), name)
+            own = {"fields": details, "outcome": "authorised", "outcome_code": name[:64].strip()}
             [other, alert] = self.office.pay([{"user_id": name, "merchant": name}, dict.fromkeys(fields, name) | own])
             self.office.ask("POST", f"/alerts/{alert}/review", json.dumps({"action": "note", "note": name}), token)
             kept = f"outside_{RUN}_{number}"
             self.office.ask("PUT", f"/lists/{kept}", json.dumps({"kind": "user", "description": name}), token)
             entry = json.dumps({"entries": [name], "reason": name})
             self.office.ask("POST", f"/lists/{kept}/entries", entry, token)
-            rules = {"rules": self.office.ask("GET", "/rules")["rules"], "comment": name}
+            self.office.ask("POST", f"/transactions/{other}/allowance", json.dumps({"reason": name}), token)
+            described = {"rules": self.office.ask("GET", "/rules")["rules"]}
+            described["edit"] = {"id": "trusted_user", "description": name}
+            rules = {
+                "rules": self.office.ask("POST", "/rules/validate", json.dumps(described))["text"],
+                "comment": name,
+            }
             self.office.ask("PUT", "/rules", json.dumps(rules), token)
 
             desk = self.watched(Desk(self.browser, self.office.url, token))
             self.check_text(desk, name, "queue", merchant=name)
             self.check_text(desk, name, "payments", contains=name)
-            for place in (f"payments/{alert}", f"payments/{other}", "overview", "lists", f"lists/{kept}", "rules"):
+            for place in (f"payments/{alert}", f"payments/{other}", "lists", f"lists/{kept}", "rules", "rules/text"):
                 self.check_text(desk, name, place)
+            self.check_text(desk, name, "supervision/budget")
+            for key in ("l", "b"):
+                desk.show(f"payments/{alert}")
+                desk.page.until(
+                    lambda desk=desk: desk.page.find("button", "^confirm and block"), "the actions are there"
+                )
+                desk.page.press(key)
+                desk.page.see("Cancel")
+                self.check_shown(desk, name)
+                desk.page.press("Escape")
             for kind in ("customers", "merchants", "merchant-names", "devices"):
                 self.check_text(desk, name, f"{kind}/{quote(name, safe='')}")
             self.office.reject({"user_id": name, "merchant": name, "transaction_id": alert})

@@ -22,7 +22,7 @@ class ToolTests(ConsoleTest):
 
     def test_a_viewer_has_the_pages_without_personal_data(self) -> None:
         desk = self.watched(Desk(self.browser, self.office.url, self.nodes.token("vic", "viewer"), "link"))
-        desk.page.see("Waiting alerts")
+        desk.page.see("Waiting for a verdict")
         pages = desk.page.evaluate("[...document.querySelectorAll('#nav a')].map(link => link.textContent)")
         self.assertEqual(pages, ["Overview", "Report", "Rules", "Models", "Cluster"])
         self.assertFalse(desk.page.find("searchbox"))
@@ -34,7 +34,7 @@ class ToolTests(ConsoleTest):
 
     def test_rules_are_checked_while_they_are_written(self) -> None:
         desk = self.log_in("olga", "supervisor")
-        desk.show("rules")
+        desk.show("rules/text")
         desk.page.see("Valid: ")
         version = self.office.ask("GET", "/rules")["version"]
         field = "document.querySelector('textarea')"
@@ -91,7 +91,7 @@ class ToolTests(ConsoleTest):
         self.office.ask("PUT", "/approvals/setting", '{"required":true}')
         self.addCleanup(turn_off)
         desk = self.log_in("olga", "supervisor")
-        desk.show("rules")
+        desk.show("rules/text")
         desk.page.see("Valid: ")
         desk.page.evaluate("document.querySelector('textarea').focus()")
         desk.page.write("\n")
@@ -126,4 +126,7 @@ class ToolTests(ConsoleTest):
         self.office.pay([{"user_id": f"Ada {RUN}", "merchant": "Bakery"}])
         desk = self.log_in("ada")
         desk.show("overview")
-        desk.page.until(lambda: desk.page.find("image", r"^payments per 10 minutes\. [1-9]"), "the chart has payments")
+        desk.page.until(
+            lambda: desk.page.find("image", r"^payments per 10 minutes\. .* [1-9]\S* approved"),
+            "the chart has payments",
+        )

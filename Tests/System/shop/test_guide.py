@@ -24,7 +24,7 @@ STEP = re.compile(
     r"^```sh\n(?P<commands>.*?)^```"
     r"|^```text\n(?P<output>.*?)^```"
     r"|^\| Customer \| Article \| Card \| The shop says \|\n[|-]+\n(?P<orders>.*?)\n\n"
-    r"|(?P<verdict>choose \*\*Dismiss\*\*)",
+    r"|(?P<verdict>choose \*\*Not fraud\*\*)",
     re.MULTILINE | re.DOTALL,
 )
 AXE = Path(os.environ["REDOUBT_TEST_PACKAGES"], "axe/axe_playwright_python/axe.min.js")
@@ -150,7 +150,7 @@ class Guide(ClusterTest):
         console.press("Enter")
         console.until(lambda: "#/payments/" in console.evaluate("location.hash"), "the payment is found")
         console.see("600.00 EUR from a guest or a new customer")
-        console.click("button", "^Dismiss")
+        console.click("button", "^Not fraud")
         self.await_message("Thank you")
         self.browser.close(console)
 

@@ -1,0 +1,93 @@
+"""The table of the rules, and their form."""
+
+from __future__ import annotations
+
+import json
+
+from desk import RUN
+from looks import LookTest
+
+RULES = """version: 2
+rules:
+  # Agreed with the bank.
+  - id: largest
+    when: amount == 4321.09  # Never more.
+    decision: block
+"""
+
+
+class RuleTests(LookTest):
+    def setUp(self) -> None:
+        super().setUp()
+        before = self.office.ask("GET", "/rules")["version"]
+        self.office.ask("PUT", "/rules", json.dumps({"rules": RULES}))
+        self.addCleanup(self.office.ask, "POST", "/rules/rollback", json.dumps({"version": before}))
+
+    def text(self) -> str:
+        return str(self.office.ask("GET", "/rules?consistency=linearizable")["rules"])
+
+    def test_a_rule_is_made_by_the_form_and_the_keyboard_alone(self) -> None:
+        order = {"user_id": f"Gifts {RUN}", "merchant": "Kiosk", "amount": 77, "fields": {"gift_wrap": True}}
+        [fraud] = self.office.pay([order])
+        self.office.ask("POST", f"/transactions/{fraud}/label", '{"label": "fraud", "source": "chargeback"}')
+        desk = self.log_in("olga", "supervisor")
+        page = desk.page
+        desk.show("rules")
+        page.tab_to("link", "^add a rule$")
+        page.press("Enter")
+        page.tab_to("textbox", "^name$")
+        page.write("Wrapped gifts")
+        page.press("Tab")
+        page.write("gift_w")
+        page.until(lambda: page.find("option", "^fields.gift_wrap"), "the field of the payments is offered")
+        page.press("Enter")
+        page.write(" and amonut > 50")
+        page.press("Enter")
+        page.see("amonut")
+        page.until(lambda: page.evaluate("!!document.querySelector('form .problem')"), "the mistake is named")
+        page.press(*["Backspace"] * len("amonut > 50"))
+        page.write("amount > 50")
+        page.press("Tab", "b", "Tab")
+        page.write('<b class=planted>"{amount}": #1</b>')
+        self.assertFalse(page.find("button", "^save"))
+        page.press("Enter")
+        page.see("Missed frauds it stops\n1 of", "Unlabelled it stops\n0")
+        self.look(page, "rule-form")
+        self.assertEqual(self.text(), RULES)
+        page.tab_to("button", "^save the rule$")
+        page.press("Enter")
+        page.see("The rules are active on every node", "Add a rule", "wrapped_gifts")
+        added = (
+            "\n  - id: wrapped_gifts\n    when: fields.gift_wrap and amount > 50\n    decision: block\n"
+            "    reason: '<b class=planted>\"{amount}\": #1</b>'\n"
+        )
+        self.assertEqual(self.text(), RULES.replace("rules:", "\nfields:\n  gift_wrap: boolean\nrules:") + added)
+        [blocked] = self.office.pay([order])
+        desk.show(f"payments/{blocked}")
+        page.see('<b class=planted>"77.00 EUR": #1</b>')
+        page.forgive("^network: .* 422 .*/rules/validate")
+
+    def test_the_table_has_each_rules_results_and_a_switch(self) -> None:
+        large = {"merchant": "Kiosk", "amount": "4321.09"}
+        wrong, _ = self.office.pay([large | {"user_id": f"Large {i} {RUN}"} for i in range(2)])
+        self.office.ask("POST", f"/alerts/{wrong}/review", '{"action": "dismiss"}')
+        desk = self.log_in("olga", "supervisor")
+        page = desk.page
+        desk.show("rules")
+        page.see("block\t2\t0 %\t4,321 EUR\t4,321 EUR")
+        page.tab_to("switch", "^largest$")
+        page.press("Enter")
+        page.see("Turn largest off?")
+        page.press("Enter")
+        page.until(lambda: page.evaluate("!!document.querySelector('[aria-checked=false]')"), "the switch is off")
+        self.assertEqual(self.text(), RULES + "    mode: off\n")
+
+        page.click("link", "^largest$")
+        page.tab_to("textbox", "^when$")
+        page.evaluate("document.activeElement.select()")
+        page.write("amount > 9000")
+        page.choose("^mode", "")
+        page.press("Enter")
+        page.click("button", "^save the rule$")
+        page.see("Add a rule")
+        self.assertEqual(self.text(), RULES.replace("== 4321.09", "> 9000"))

@@ -1,0 +1,137 @@
+// @ts-check
+// What an analyst can do with a payment or a case. Each action says what it will do to the order.
+
+/** @typedef {(action: string) => void} Act */
+
+import { askToAllow, mayAllow } from './allowance.js'
+import { call, path } from './api.js'
+import { blockButton, mayBlock } from './block.js'
+import { blockOffers } from './cases.js'
+import { h } from './dom.js'
+import { notify } from './messages.js'
+import { consequences } from './order.js'
+import { fieldText, isDetail, labels, networkOf } from './payments.js'
+import { isDecided, isMine } from './reviews.js'
+import { verdictSource } from './session.js'
+
+const caseConsequences = {
+  confirm: 'Tells your system to cancel the held orders, and labels all payments.',
+  dismiss: 'Tells your system to release the held orders. Blocked customers are allowed for 7 days.',
+}
+
+/** @type {(text: string, key?: string) => Content} */
+const titled = (text, key) => [text, key && [' ', h('kbd', null, key)]]
+
+/** @type {(id: string, title: Content, effect: string, attributes: object) => HTMLElement} */
+const action = (id, title, effect, attributes) =>
+  h(
+    'div',
+    null,
+    h('button', { id, type: 'button', 'aria-describedby': `${id}-effect`, ...attributes }, title),
+    h('small', { id: `${id}-effect` }, effect),
+  )
+
+/** @param {Payment} payment */
+const allowAction = payment =>
+  mayAllow(payment) &&
+  action('allow', titled('Allow …', 'l'), "Lets the customer's next attempts through. This one stays as it is.", {
+    onclick: () => askToAllow(payment),
+  })
+
+/**
+ * Beside what may link alerts: the network, and own fields that are long enough to tell customers apart.
+ *
+ * @param {Item} item
+ * @returns {BlockOffer[]}
+ */
+function allOffers(item) {
+  const { ip, fields = {} } = item.transaction
+  const network = networkOf(ip)
+  const own = Object.entries(fields)
+    .filter(([field, value]) => !isDetail(field) && !/country/.test(field) && typeof value !== 'boolean')
+    .map(([field, value]) => ({ kind: `fields.${field}`, value: fieldText(value), noun: field }))
+    .filter(({ value }) => value.length > 4)
+  return [...blockOffers(item), ...(network ? [{ kind: 'network', value: network, noun: 'network' }] : []), ...own]
+}
+
+/**
+ * For an alert or a case.
+ *
+ * @param {Item} item
+ * @param {Act} act
+ */
+export function reviewActions(item, act) {
+  const effects = item.summary ? caseConsequences : consequences(item.transaction, isDecided(item))
+  /** @type {(id: string, kind?: string | false) => object} */
+  const acting = (id, kind) => ({ class: kind, 'aria-disabled': item.isWaiting && 'true', onclick: () => act(id) })
+  /** @type {(state: string, kind: string) => string | false} */
+  const look = (state, kind) => (item.state === state ? 'chosen' : !isDecided(item) && kind)
+  const blocking = action(
+    'block',
+    titled('Confirm and block …', 'b'),
+    'The same, and refuses later payments.',
+    acting('block'),
+  )
+  blocking.hidden = true
+  mayBlock().then(may => blocking.toggleAttribute('hidden', !may || !blockOffers(item).length))
+  const reopening = item.summary ? 'Reopen' : 'Reopen for me'
+  const taking = isMine(item) ? 'Give back' : isDecided(item) ? reopening : 'Assign to me'
+  return [
+    h(
+      'div',
+      { class: 'actions' },
+      action('dismiss', titled('Not fraud', 'd'), effects.dismiss, acting('dismiss', look('dismissed', 'main'))),
+      !item.summary && allowAction(item.transaction),
+      action('confirm', titled('Confirm fraud', 'c'), effects.confirm, acting('confirm', look('confirmed', 'danger'))),
+      blocking,
+    ),
+    h(
+      'p',
+      { class: 'buttons lesser' },
+      h('button', { id: 'take', type: 'button', ...acting('take') }, titled(taking, 'a')),
+      h('button', { id: 'note', type: 'button', ...acting('note') }, titled('Note', 'n')),
+      !item.summary && blockButton(allOffers(item)),
+    ),
+  ]
+}
+
+/**
+ * For a payment without an alert: what was missed teaches the engine.
+ *
+ * @param {Item} item
+ */
+export function labelActions(item) {
+  const payment = item.transaction
+  const effects = consequences(payment, true)
+  /** @param {'fraud' | 'legitimate' | null} label Null takes the verdict back. */
+  async function save(label) {
+    try {
+      await call(label ? 'POST' : 'DELETE', path`/transactions/${payment.transaction_id}/label`, {
+        body: label ? { label, source: verdictSource() } : undefined,
+        repeat: true,
+      })
+      notify(label ? `Labelled as ${labels[label]}.` : 'The verdict is taken back.')
+      dispatchEvent(new Event('hashchange'))
+    } catch (problem) {
+      notify(/** @type {Error} */ (problem).message, { isError: true })
+    }
+  }
+  /** @param {'fraud' | 'legitimate'} label */
+  const giving = label => ({ disabled: payment.label?.label === label, onclick: () => save(label) })
+  return [
+    h(
+      'div',
+      { class: 'actions' },
+      action('dismiss', 'Not fraud', effects.dismiss, giving('legitimate')),
+      allowAction(payment),
+      action('confirm', 'Confirm fraud', effects.confirm, giving('fraud')),
+    ),
+    h(
+      'p',
+      { class: 'buttons lesser' },
+      payment.label?.source.startsWith('review:') &&
+        h('button', { type: 'button', onclick: () => save(null) }, 'Take the verdict back'),
+      blockButton(allOffers(item)),
+    ),
+  ]
+}

@@ -1,0 +1,91 @@
+// The objects of the API, as far as the console reads them. Only the type checker loads this file.
+
+type FieldValue = string | number | boolean | { rawJSON: string }
+type Content = Node | string | number | false | null | undefined | Content[]
+
+interface Reason {
+  code: string
+  text: string
+  points: number
+}
+
+interface Payment {
+  transaction_id: string
+  /** Empty for a guest. */
+  user_id: string
+  amount: string
+  currency: string
+  occurred_at: string
+  decision: string
+  course: string
+  score: number
+  reasons: Reason[]
+  alert?: boolean
+  observed_decision?: string
+  kind?: string
+  channel?: string
+  merchant?: string
+  merchant_id?: string
+  device_id?: string
+  ip?: string
+  location?: string
+  country?: string
+  reference?: string
+  provider_reference?: string
+  outcome?: string
+  outcome_code?: string
+  fields?: Record<string, FieldValue>
+  label?: { label: string; source: string }
+}
+
+interface Review {
+  action: string
+  author: string
+  state: string
+  reviewed_at: string
+  assignee?: string
+  note?: string
+}
+
+/** A payment, an alert or a case. Only a case has a `summary`, and a payment has no `state`. */
+interface Item {
+  id: string
+  transaction: Payment
+  state?: string
+  /** A review is under way. */
+  isWaiting?: boolean
+  summary?: { alert_count: number }
+}
+
+interface BlockOffer {
+  kind: string
+  value: string
+  noun: string
+}
+
+type Rule = { id: string; when: string } & Partial<Record<string, string>>
+
+interface RuleVersion {
+  version: number
+  rules: string
+  definitions?: Rule[]
+  hits?: { rule: string; hits: number }[]
+}
+
+interface Total {
+  payments: number
+  amount: string
+}
+
+/** What the address names. The signal ends when the page is left. */
+interface Place {
+  id?: string
+  query: URLSearchParams
+  signal: AbortSignal
+}
+
+// Browsers have these, and Debian's TypeScript does not know them yet.
+interface Array<T> {
+  toSorted(compare: (a: T, b: T) => number): T[]
+  toReversed(): T[]
+}
