@@ -54,7 +54,7 @@ interface Item {
   state?: string
   /** A review is under way. */
   isWaiting?: boolean
-  summary?: { alert_count: number }
+  summary?: { alert_count: number; charged_count?: number }
 }
 
 interface BlockOffer {

@@ -3,7 +3,7 @@
 
 /** @typedef {(action: string) => void} Act */
 
-import { askToAllow, mayAllow } from './allowance.js'
+import { askToAllow, mayAllow, outlook } from './allowance.js'
 import { call, path } from './api.js'
 import { blockButton, mayBlock } from './block.js'
 import { blockOffers } from './cases.js'
@@ -14,15 +14,30 @@ import { fieldText, isDetail, labels, networkOf } from './payments.js'
 import { isDecided, isMine } from './reviews.js'
 import { verdictSource } from './session.js'
 
-const caseConsequences = {
-  confirm: 'Tells your system to cancel the held orders, and labels all payments.',
-  dismiss: 'Tells your system to release the held orders. Blocked customers are allowed for 7 days.',
+/** @param {{ charged_count?: number }} summary */
+const caseConsequences = ({ charged_count: charged }) => ({
+  confirm: `Tells your system to cancel the held orders.${charged ? ' Refund the charged ones and stop their delivery yourself.' : ''}`,
+  dismiss: 'Tells your system to release the held orders, and tries to allow blocked customers for 7 days.',
+})
+
+/**
+ * Says `promise` once it is known that an allowance would let the customer through, and else what is in the way.
+ *
+ * @type {(payment: Payment, promise: string) => HTMLElement}
+ */
+function allowanceEffect(payment, promise) {
+  const text = h('span')
+  outlook(payment).then(({ obstacle, waits }) => {
+    text.textContent = obstacle || `${promise}${waits ? ', once a second person agrees' : ''}.`
+    text.classList.toggle('bad', Boolean(obstacle))
+  })
+  return text
 }
 
 /** @type {(text: string, key?: string) => Content} */
 const titled = (text, key) => [text, key && [' ', h('kbd', null, key)]]
 
-/** @type {(id: string, title: Content, effect: string, attributes: object) => HTMLElement} */
+/** @type {(id: string, title: Content, effect: Content, attributes: object) => HTMLElement} */
 const action = (id, title, effect, attributes) =>
   h(
     'div',
@@ -34,9 +49,14 @@ const action = (id, title, effect, attributes) =>
 /** @param {Payment} payment */
 const allowAction = payment =>
   mayAllow(payment) &&
-  action('allow', titled('Allow …', 'l'), "Lets the customer's next attempts through. This one stays as it is.", {
-    onclick: () => askToAllow(payment),
-  })
+  action(
+    'allow',
+    titled('Allow …', 'l'),
+    ['This one stays as it is. ', allowanceEffect(payment, 'The next attempts pass')],
+    {
+      onclick: () => askToAllow(payment),
+    },
+  )
 
 /**
  * Beside what may link alerts: the network, and own fields that are long enough to tell customers apart.
@@ -61,7 +81,7 @@ function allOffers(item) {
  * @param {Act} act
  */
 export function reviewActions(item, act) {
-  const effects = item.summary ? caseConsequences : consequences(item.transaction, isDecided(item))
+  const effects = item.summary ? caseConsequences(item.summary) : consequences(item.transaction, isDecided(item))
   /** @type {(id: string, kind?: string | false) => object} */
   const acting = (id, kind) => ({ class: kind, 'aria-disabled': item.isWaiting && 'true', onclick: () => act(id) })
   /** @type {(state: string, kind: string) => string | false} */
@@ -74,13 +94,16 @@ export function reviewActions(item, act) {
   )
   blocking.hidden = true
   mayBlock().then(may => blocking.toggleAttribute('hidden', !may || !blockOffers(item).length))
+  const payment = item.transaction
+  const allows = !item.summary && (payment.observed_decision ?? payment.decision) === 'block'
+  const dismissal = [effects.dismiss, allows && [' ', allowanceEffect(payment, 'The customer is allowed for 7 days')]]
   const reopening = item.summary ? 'Reopen' : 'Reopen for me'
   const taking = isMine(item) ? 'Give back' : isDecided(item) ? reopening : 'Assign to me'
   return [
     h(
       'div',
       { class: 'actions' },
-      action('dismiss', titled('Not fraud', 'd'), effects.dismiss, acting('dismiss', look('dismissed', 'main'))),
+      action('dismiss', titled('Not fraud', 'd'), dismissal, acting('dismiss', look('dismissed', 'main'))),
       !item.summary && allowAction(item.transaction),
       action('confirm', titled('Confirm fraud', 'c'), effects.confirm, acting('confirm', look('confirmed', 'danger'))),
       blocking,
@@ -122,9 +145,9 @@ export function labelActions(item) {
     h(
       'div',
       { class: 'actions' },
-      action('dismiss', 'Not fraud', effects.dismiss, giving('legitimate')),
+      action('dismiss', titled('Not fraud', 'd'), effects.dismiss, giving('legitimate')),
       allowAction(payment),
-      action('confirm', 'Confirm fraud', effects.confirm, giving('fraud')),
+      action('confirm', titled('Confirm fraud', 'c'), effects.confirm, giving('fraud')),
     ),
     h(
       'p',

@@ -172,7 +172,7 @@ const kinds = {
     ['Frauds', 'Hits', 'Lag', 'Notes', 'Offset', 'Payments', 'Precision', 'Recall', 'Score'],
     ['Due', 'Now', 'Predicted', 'Reported', 'Stopped', 'Good money stopped', 'Not fraud'],
   ].flat(),
-  text: ['Comment', 'Description', 'Detail', 'Reason', 'Rules', 'Through', 'What'],
+  text: ['Comment', 'Description', 'Detail', 'Reason', 'Rules', 'Through', 'What', 'Who'],
 }
 
 function isEmpty(cell) {

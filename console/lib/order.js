@@ -40,7 +40,6 @@ function authorisationOf(payment) {
   const given = fieldText(payment.fields?.capture_before ?? '')
   const end = /^\d{10}$/.test(given) ? 1000 * Number(given) : /^\d{4}-/.test(given) ? Date.parse(given) : Number.NaN
   if (!Number.isNaN(end)) return { end, isExact: true }
-  if (payment.outcome !== 'authorised') return undefined
   const hours = authorisationHours[payment.channel ?? ''] ?? usualAuthorisationHours
   return { end: Date.parse(payment.occurred_at) + hours * hour, isExact: false }
 }
@@ -90,12 +89,15 @@ export function fateText(payment, isDecided) {
 export function consequences(payment, isDecided) {
   const noun = nounOf(payment)
   const fate = fateOf(payment)
-  const isByHand = payment.reasons.some(({ code }) => code === 'blocked_by_hand')
-  const next = isByHand ? 'A supervisor must still lift the block.' : 'The customer is allowed for 7 days.'
-  const allowance = payment.decision === 'block' && payment.alert ? ` ${next}` : ''
   if (fate === 'held' && isDecided) {
     const text = `Changes the verdict. Your system may have acted on the ${noun} already.`
     return { confirm: text, dismiss: text }
+  }
+  if ((authorisationOf(payment)?.end ?? Number.POSITIVE_INFINITY) < Date.now()) {
+    return {
+      confirm: 'Tells your system to cancel the order.',
+      dismiss: 'Tells your system to release the order. The customer may have to pay again.',
+    }
   }
   if (fate === 'held') {
     return {
@@ -105,7 +107,7 @@ export function consequences(payment, isDecided) {
   }
   if (fate === 'charged' || fate === 'through') {
     const remedy = isOrder(payment) ? 'Refund it and stop the delivery yourself.' : 'Reverse it yourself.'
-    return { confirm: `Does not undo the ${noun}. ${remedy}`, dismiss: `The ${noun} stays as it is.${allowance}` }
+    return { confirm: `Does not undo the ${noun}. ${remedy}`, dismiss: `The ${noun} stays as it is.` }
   }
-  return { confirm: `The ${noun} stays ${fate}.`, dismiss: `The ${noun} stays ${fate}.${allowance}` }
+  return { confirm: `The ${noun} stays ${fate}.`, dismiss: `The ${noun} stays ${fate}.` }
 }

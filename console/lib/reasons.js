@@ -1,11 +1,13 @@
 // Why a payment was decided as it was, the strongest reason first.
 
-import { amount, count, h, number } from './dom.js'
+import { amount, count, fold, h, number } from './dom.js'
 import { isRule } from './payments.js'
 import { statistics } from './statistics.js'
 
 /** A reason of the model with less of its evidence is weak, unless it is the only one. */
 const weakShare = 0.15
+/** Further reasons are folded away, so that the actions stay in sight. */
+const shownReasons = 4
 
 /** The reasons that count, the model's weak ones, and what the engine says of itself. */
 export function sortedReasons({ reasons }) {
@@ -27,6 +29,7 @@ export function strongest(payment) {
 /** `linkOf` gets a reason, and returns the way to its evidence. */
 export function reasons(payment, linkOf) {
   const { strong, notes } = sortedReasons(payment)
+  const rest = strong.slice(shownReasons)
   const records = new Map(strong.map(({ code }) => [code, h('span')]))
   const source = code =>
     isRule(code) ? h('a', { href: `#/queue?decision=any&rule=${code}`, title: 'Alerts with this rule' }, code) : 'model'
@@ -49,7 +52,8 @@ export function reasons(payment, linkOf) {
   return h(
     'section',
     { 'aria-label': 'Reasons' },
-    strong.length > 0 && h('ol', { class: 'reasons' }, strong.map(item)),
+    strong.length > 0 && h('ol', { class: 'reasons' }, strong.slice(0, shownReasons).map(item)),
+    rest.length > 0 && fold(count(rest.length, 'more reason'), h('ol', { class: 'reasons' }, rest.map(item))),
     notes.map(({ code, text }) => h('p', { class: code === 'no_exact_count' ? 'quiet' : 'quiet sentence' }, text)),
   )
 }

@@ -184,7 +184,7 @@ async function make(alerts, action, { note, assignee, replaces, withApproved, bl
     const isShort = allowance && (!allowance.until || allowance.kept.length > 0)
     if (allowance && !isShort) text.push(' ', receiptText(allowance))
     notify(text, { action: [['Undo ', h('kbd', null, 'u')], () => takeBack(results)] })
-    if (isShort) notify(receiptText(allowance), { stays: true })
+    if (isShort) notify([what(results.done), ': ', receiptText(allowance)], { isError: true })
   }
   // A verdict may begin or end an allowance.
   if (results.done.length) document.dispatchEvent(new Event('changed'))

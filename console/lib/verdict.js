@@ -35,7 +35,7 @@ export async function askVerdict(items, action) {
         null,
         isFraud
           ? 'Your system is told to cancel what it holds. What went through is not undone.'
-          : 'Your system is told to release what it holds. Customers who were blocked are allowed for 7 days.',
+          : 'Your system is told to release what it holds. Blocked customers are allowed for 7 days where that is possible.',
         items.some(item => item.state === 'assigned' && item.assignee !== session.subject) &&
           ' Some are assigned to somebody else.',
         items.some(item => item.scope?.complete === false) &&

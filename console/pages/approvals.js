@@ -1,19 +1,26 @@
 // Changes that wait for a second person, and what they change.
 
+import { allowedPayment } from '../lib/allowance.js'
 import { get, path } from '../lib/api.js'
 import { differences } from '../lib/diff.js'
 import { count, facts, h, loaded, name, sheet, table, time } from '../lib/dom.js'
 import { button, columns, field, go, hint } from '../lib/forms.js'
 import { ask, change } from '../lib/messages.js'
-import { isPaymentID, link } from '../lib/payments.js'
+import { isPaymentID } from '../lib/payments.js'
 import { session } from '../lib/session.js'
 
 const limit = 200
+/** A request to allow more customers shows only the ids of their payments. */
+const mostDescribed = 50
 
 export function approvals(signal, { request }) {
   const all = loaded(signal, () => get('/approvals', { limit }, signal), list, 60)
   if (!request) return sheet('Requests', all)
-  const one = loaded(signal, () => get(path`/approvals/${request}`, {}, signal), details)
+  const one = loaded(
+    signal,
+    () => get(path`/approvals/${request}`, {}, signal),
+    found => details(found, signal),
+  )
   return columns(sheet(`Request ${request}`, one), sheet('Requests', all))
 }
 
@@ -41,7 +48,7 @@ const entries = (title, values) =>
     h('textarea', { readonly: true, rows: Math.min(values.length, 12) }, values.join('\n')),
   )
 
-function details({ id, summary, state, stale, details: what = {}, ...request }) {
+function details({ id, summary, state, stale, details: what = {}, ...request }, signal) {
   const close = async action => {
     const reason = field('Reason (optional; name no customer)', 'reason', { maxlength: 512 })
     if (!(await ask(`${action} request ${id}?`, [name(summary), reason], [['yes', action]]))) return
@@ -65,13 +72,8 @@ function details({ id, summary, state, stale, details: what = {}, ...request }) 
       ['Entries end', /^\d/.test(what.until) ? time(what.until) : what.until],
     ),
     what.rules && (differences(what.active_rules ?? '', what.rules) ?? hint('The text is the same.')),
-    /^allow /.test(summary) && what.entries?.every(isPaymentID)
-      ? h(
-          'p',
-          null,
-          'Read the reasons that this lifts: ',
-          what.entries.map(id => [link('payments', id), ' ']),
-        )
+    /^allow /.test(summary) && what.entries?.length <= mostDescribed && what.entries.every(isPaymentID)
+      ? what.entries.map(id => allowedPayment(id, signal))
       : entries('The list gets', what.entries),
     entries('The list loses', what.removed),
     stale && h('p', { class: 'problem' }, 'It can no longer be approved: ', stale),

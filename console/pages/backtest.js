@@ -50,6 +50,17 @@ export async function backtest(rules, box, signal, ruleID) {
 
 const button = (text, onclick, more) => h('button', { type: 'button', onclick, ...more }, text)
 
+/** What a changed rule gives up. */
+function losses(released, switched) {
+  const all = group =>
+    count(
+      Object.keys(labels).reduce((sum, label) => sum + (group?.[label].payments ?? 0), 0),
+      'payment',
+    )
+  const frauds = count(released?.fraud.payments ?? 0, 'known fraud')
+  return `Of what was stopped, it now lets ${all(released)} through, with ${frauds}. All rules together stop ${all(switched)} in another way, such as by a review instead of a block.`
+}
+
 function result(found, ruleID, place, signal) {
   const whole = [impact(found.impact, place, signal), report(found)]
   const groups = found.impact.groups.filter(group => ruleID && group.rule === ruleID)
@@ -60,6 +71,15 @@ function result(found, ruleID, place, signal) {
   const shown = groups.filter(group => group.per_day || group !== released)
   return [
     keyFigures(...(stopped ? outcomes(stopped, released, approved) : []), ['Hits a day', rate(fired.per_day)]),
+    fired.change === 'changed' &&
+      h(
+        'p',
+        null,
+        losses(
+          released,
+          found.impact.groups.find(group => group.id === 'switched'),
+        ),
+      ),
     figures(ruleID, shown, place, signal),
     hint(`Of ${count(found.payments, 'payment')}. It stops only what was approved. A figure opens its payments.`),
     notTried(found.not_tried),

@@ -118,10 +118,10 @@ export function follow(place, query, { signal, current, onChange, onJoin, onLoad
       if (now && (alert.summary ? !isAhead && standing(now) !== standing(alert) : now.revision > alert.revision)) {
         update(alert, now)
       }
-      // The current row stays, unless it has become part of a case.
-      const joined = id === current() && isHere(alert) && listed.find(item => item.summary && areTied(item, alert))
-      if (now || isAhead || (id === current() && !joined) || !before.has(id)) found.set(id, alert)
-      else if (joined) successor = joined.id
+      // The current row stays, and so does one that came meanwhile, unless it has become part of a case.
+      const joined = isHere(alert) && listed.find(item => item.summary && areTied(item, alert))
+      if (now || isAhead || (!joined && (id === current() || !before.has(id)))) found.set(id, alert)
+      else if (joined && id === current()) successor = joined.id
     }
     alerts = found
     hasMore = answer.next_cursor !== null

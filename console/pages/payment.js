@@ -43,6 +43,9 @@ export const reviewKeys = act => ({
   u: ['Undo your last verdict', reopen],
 })
 
+const press = id => () => document.getElementById(id).click()
+const labelKeys = { c: ['Confirm fraud', press('confirm')], d: ['Not fraud', press('dismiss')] }
+
 /** `current` returns the payment, alert or case in front of the analyst. */
 export const allowKey = current => ({
   l: [
@@ -77,14 +80,24 @@ export async function show(main, { page, id, signal }) {
     h('div', { class: 'view sheet' }, view(alert, signal, act)),
   )
   bind(
-    { g: ['Take the next open case or alert', next], ...allowKey(() => alert), ...(alert.state && reviewKeys(act)) },
+    {
+      g: ['Take the next open case or alert', next],
+      ...allowKey(() => alert),
+      ...(alert.state ? reviewKeys(act) : labelKeys),
+    },
     signal,
   )
 }
 
 /** An approved or challenged payment has no alert, and neither has an imported one. */
 async function load(idOrReference, signal) {
-  const transaction = await get(path`/transactions/${idOrReference}`, { consistency: 'linearizable' }, signal)
+  const transaction = await get(path`/transactions/${idOrReference}`, { consistency: 'linearizable' }, signal).catch(
+    problem => {
+      throw problem.status === 404
+        ? Object.assign(problem, { message: 'No payment has this id or reference.' })
+        : problem
+    },
+  )
   const id = transaction.transaction_id
   if (!isAlert(transaction)) return { id, transaction }
   return await get(path`/alerts/${id}`, {}, signal).catch(problem => {

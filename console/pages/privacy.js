@@ -4,6 +4,7 @@ import { get, path } from '../lib/api.js'
 import { count, facts, h, loaded, name, number, sheet, table, time } from '../lib/dom.js'
 import { button, columns, download, field, form, go, hint } from '../lib/forms.js'
 import { ask, change, notify } from '../lib/messages.js'
+import { customerName, customerOf, personName } from '../lib/payments.js'
 
 /** Each has up to 500 payments, and the browser holds them all. */
 const mostPages = 200
@@ -11,6 +12,7 @@ const warn = text => notify(text, { isError: true })
 const unknown = 'No payment has this customer id. Check its spelling and case.'
 
 export function privacy(signal, { customer, receipt }) {
+  const found = customer && loaded(signal, () => lookUp(customer, signal), matches)
   const content = ({ holds }) => {
     const rows = holds.map(({ user_id, reason, placed_by, placed_at }) => [
       h('a', { href: path`#/supervision/privacy?customer=${user_id}` }, name(user_id)),
@@ -20,7 +22,7 @@ export function privacy(signal, { customer, receipt }) {
     ])
     const isHeld = holds.some(hold => hold.user_id === customer)
     return [
-      customer && actions(customer, isHeld, signal),
+      customer && [found, actions(customer, isHeld, signal)],
       holds.length ? h('h3', null, count(holds.length, 'legal hold')) : hint('No customer is under a legal hold.'),
       rows.length > 0 && table('Legal holds', ['Customer', 'Reason', 'By', 'Since'], rows),
     ]
@@ -37,6 +39,31 @@ export function privacy(signal, { customer, receipt }) {
       receipt && loaded(signal, () => get(path`/erasures/${receipt}`, {}, signal), erasure, 3),
     ),
   )
+}
+
+/** Other pages call customers by their e-mail addresses, but these requests need the id. */
+async function lookUp(text, signal) {
+  const own = await get('/transactions', { user_id: text, limit: 1 }, signal)
+  return own.transactions.length ? { own: own.transactions[0] } : await get('/transactions', { contains: text }, signal)
+}
+
+function matches({ own, transactions, next_cursor: hasMore }) {
+  if (own) return personName(own) !== own.user_id && h('p', null, 'This is ', name(personName(own)), '.')
+  // Each payment of a guest is a customer.
+  const people = [...new Map(transactions.map(payment => [customerOf(payment), payment]))]
+  const item = ([id, payment]) =>
+    h(
+      'li',
+      null,
+      h('a', { href: path`#/supervision/privacy?customer=${id}` }, name(customerName(id))),
+      ', ',
+      name(personName(payment)),
+    )
+  return [
+    h('p', { class: 'problem' }, unknown, people.length > 0 && ' These customers have the text in a payment:'),
+    h('ul', { class: 'entries' }, people.map(item)),
+    hasMore && hint('There may be more: search under Payments.'),
+  ]
 }
 
 function actions(id, isHeld, signal) {

@@ -382,7 +382,7 @@ const definitions = kind =>
     { class: 'choices' },
     Object.entries({
       Authorised: `The ${kind}s that went through.`,
-      'Fraud losses': `The authorised ${kind}s that are labelled as fraud. The fraud rate is their share, by number.`,
+      'Fraud losses': `The authorised ${kind}s that are labelled as fraud. A held one counts too, unless your system cancels it and reports it as declined. The fraud rate is their share, by number.`,
       Flagged: 'The decision was review, block or a challenge with an alert, enforced or not.',
       'Chargeback rate': 'Like the fraud rate, but without the frauds whose label an analyst gave.',
       Stopped: `The ${kind}s that a block kept from going through, and the frauds that failed after a review or a challenge. Most have no label, so some may be good.`,

@@ -106,7 +106,7 @@ function ruleTable(active, { since, report, problem }, signal) {
     hint(
       `Payments since ${since}, as the `,
       h('a', { href: '#/report' }, 'Report'),
-      ' counts them. Precision is the share of frauds among the flagged ones that have a label or went through.',
+      ' counts them. Precision is the share of frauds among the flagged ones that have a label or went through. One that still waits for its verdict counts as good.',
       rules.some(({ hits, isRecent }) => hits && isRecent) && ' * Events since the last change of the rules.',
     ),
   ]

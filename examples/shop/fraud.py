@@ -40,7 +40,7 @@ def decide(order: Order) -> Step:
 def report_outcome(order: Order) -> None:
     """Sends the whole payment again, because the first request may have been lost."""
     payment = replace(payment_of(order), provider_reference=order.charge, outcome_code=order.decline_code)
-    client.payments.submit(replace(payment, outcome="declined" if order.state == "declined" else "authorised"))
+    client.payments.submit(replace(payment, outcome="authorised" if order.state == "paid" else "declined"))
 
 
 def report_fraud(charge: str, source: str, created: int) -> None:

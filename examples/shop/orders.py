@@ -60,7 +60,11 @@ def find(order_id: str) -> Order | None:
 
 
 def unreported() -> list[Order]:
-    return _query("SELECT document FROM orders WHERE NOT reported AND json_extract(document, '$.charge') IS NOT NULL")
+    """A held order has no outcome before its verdict: if it is cancelled then, its money was never lost."""
+    charged = _query(
+        "SELECT document FROM orders WHERE NOT reported AND json_extract(document, '$.charge') IS NOT NULL"
+    )
+    return [order for order in charged if order.state != "held"]
 
 
 def mark_reported(order: Order) -> None:

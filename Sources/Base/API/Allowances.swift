@@ -29,6 +29,21 @@ public struct AllowancePage: Codable, Equatable, Sendable {
     }
 }
 
+/// What allowing the customer of a payment would do.
+public struct AllowancePreview: Codable, Equatable, Sendable {
+    public var lifted, kept: [String]
+    public var refusal: String?
+    /// It would wait for a second person.
+    public var needsApproval: Bool
+
+    public init(_ receipt: AllowanceReceipt, needsApproval: Bool) {
+        lifted = receipt.lifted
+        kept = receipt.kept
+        refusal = receipt.refusal
+        self.needsApproval = needsApproval
+    }
+}
+
 /// What allowing the customers of one or more payments has done.
 public struct AllowanceReceipt: Codable, Equatable, Sendable {
     public var customers = 0

@@ -1513,6 +1513,31 @@ paths:
         "429": { $ref: "#/components/responses/RetryLater" }
         "503": { $ref: "#/components/responses/RetryLater" }
   /transactions/{id}/allowance:
+    get:
+      tags: [lists]
+      operationId: previewAllowance
+      summary: Says what allowing the payment's customer would do. Role analyst.
+      parameters:
+        - $ref: "#/components/parameters/TransactionID"
+      responses:
+        "200":
+          description: Nothing is changed.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [lifted, kept, needs_approval]
+                properties:
+                  lifted: { type: array, items: { type: string }, description: The codes of the reasons that would not count any more. }
+                  kept: { type: array, items: { type: string }, description: The codes of the reasons that no allowance lifts. }
+                  refusal: { type: string, description: Why the customer can't be allowed. }
+                  needs_approval: { type: boolean, description: It would wait for a second person. }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/RetryLater" }
+        "503": { $ref: "#/components/responses/RetryLater" }
     post:
       tags: [lists]
       operationId: allow

@@ -57,8 +57,10 @@ struct AllowanceRouteTests {
     func adds() async throws {
         try await withStolenCards { gateway in
             let abroad = ["location": "Recife, BR"]
-            let first = try await gateway.send(
-                "POST", "/transactions/\(try await pay(gateway, abroad).id)/allowance", #"{"days":30}"#)
+            let path = "/transactions/\(try await pay(gateway, abroad).id)/allowance"
+            #expect(try await gateway.get(path)["kept"] as? [String] == ["embargo"])
+            #expect(try await gateway.get("/allowances")["total"] as? Int == 0)
+            let first = try await gateway.send("POST", path, #"{"days":30}"#)
             #expect(first["kept"] as? [String] == ["embargo"])
             #expect(try await pay(gateway, abroad).codes.first == "embargo")
             let large = try await pay(gateway, card: "c3", ["amount": "950"]).id

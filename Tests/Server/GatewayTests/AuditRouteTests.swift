@@ -85,7 +85,7 @@ struct AuditRouteTests {
             let requests = [
                 ("GET", "/transactions", user), ("GET", "/transactions/\(id)", user), ("GET", "/alerts", user),
                 ("GET", "/alerts/\(id)", user), ("POST", "/alerts/next", user),
-                ("GET", "/links?user_id=zo%C3%AB", "zoë"),
+                ("GET", "/links?user_id=zo%C3%AB", "zoë"), ("GET", "/transactions?merchant_id=zo%C3%AB", "zoë"),
                 ("GET", "/users/zo%C3%AB/profile", "zoë"), ("GET", "/lists?contains=zo%C3%AB", "zoë"),
                 ("PUT", "/lists/blocked/entries/zo%C3%AB", "zoë"),
             ]

@@ -34,7 +34,8 @@ struct RoleTests {
         // A viewer gets this only for a merchant that is known to be a shop, which `ViewerTests` checks.
         "GET /merchants/{id}/profile",
         "GET /rules/suggestions",
-        "GET /allowances", "POST /transactions/{id}/allowance", "DELETE /transactions/{id}/allowance",
+        "GET /allowances", "GET /transactions/{id}/allowance", "POST /transactions/{id}/allowance",
+        "DELETE /transactions/{id}/allowance",
         "GET /blocks", "POST /blocks", "GET /blocks/setting", "GET /placeholders", "DELETE /transactions/{id}/label",
         "POST /transactions/{id}/label", "POST /labels", "GET /users/{id}/profile", "GET /links",
         "GET /activity/busiest",

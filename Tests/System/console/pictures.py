@@ -88,5 +88,5 @@ def take_pictures(cluster: BackOffice) -> None:
 class Pictures(ClusterTest):
     def test_the_readme(self) -> None:
         cluster = self.cluster()
-        cluster.script("up")
+        cluster.script("up", "--backup", self.target)
         take_pictures(BackOffice(cluster))

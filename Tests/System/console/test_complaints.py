@@ -14,6 +14,7 @@ counters:
   frauds_of_card: {by: fields.card, where: label == fraud, within: 90d}
 rules:
   - {id: card_had_fraud, when: counters.frauds_of_card > 0, decision: block, reason: this card was used for fraud}
+  - {id: ceiling, when: amount == 5432.10, decision: block}
   - {id: held, when: fields.held, decision: review}
 """
 
@@ -44,7 +45,8 @@ class ComplaintTests(LookTest):
         page.press("Enter")
         page.tab_to("link", f"^o-{name}-{RUN}$")
         page.press("Enter")
-        page.see(email, "The order was refused.", "This card was used for fraud", "The order stays refused.")
+        page.see(email, "The order was refused.", "This card was used for fraud")
+        page.see("The order stays refused. The customer is allowed for 7 days.")
         [link] = page.until(lambda: page.find("link", "^open the fraud$"), "the reason leads to its evidence")
         self.assertIn(f"#/payments/{theft}", page.call("DOM.getOuterHTML", backendNodeId=link)["outerHTML"])
         self.assertFalse(page.find("button", "^block"))
@@ -56,6 +58,8 @@ class ComplaintTests(LookTest):
         desk.page.press("d")
         desk.page.see("The customer is allowed until", "by ada")
         self.assertEqual(self.decision(order), "approve")
+        desk.show("lists")
+        desk.page.see(f"rita.{RUN}@example.org, 31.90 EUR")
 
     def test_allow_does_so_without_a_verdict_until_it_is_ended(self) -> None:
         desk, order = self.complain("otto")
@@ -69,6 +73,14 @@ class ComplaintTests(LookTest):
         desk.page.press("Enter")
         desk.page.see("The allowance has ended.")
         self.assertEqual(self.decision(order), "block")
+
+    def test_the_actions_promise_no_allowance_that_would_not_help(self) -> None:
+        large = {"merchant": "Kiosk", "amount": "5432.10"}
+        desk = self.log_in("ada")
+        for customer, obstacle in ((f"Rich {RUN}", "No allowance lifts ceiling"), (None, "Nobody can be allowed")):
+            [paid] = self.office.pay([large | {"user_id": customer}])
+            desk.show(f"payments/{paid}")
+            desk.page.see(f"The order stays refused. {obstacle}", f"This one stays as it is. {obstacle}")
 
     def test_a_block_counts_what_it_would_have_stopped_and_asks_again(self) -> None:
         shop = f"Whole shop {RUN}"

@@ -96,7 +96,7 @@ class QueueTests(LookTest):
         alert = self.office.pay([usual, usual, usual | {"merchant": shop, "amount": 440, "location": "Lima, Peru"}])[-1]
         desk = self.log_in("ada")
         desk.show(f"payments/{alert}")
-        desk.page.see("The 2 payments before this one", "Largest\n20.00 EUR", "DE (2)\n", "another country")
+        desk.page.see("The 2 payments before this one", "Largest\n20.00 EUR", "DE (2)\n")
 
     def test_the_largest_expected_loss_comes_first(self) -> None:
         shop = f"Loss {RUN}"

@@ -98,7 +98,11 @@ class SupervisionTests(LookTest):
 
     def test_a_customer_is_exported_held_and_erased(self) -> None:
         name = f"<b>Eve</b> & co? {RUN}"
-        [paid] = self.office.pay([{"user_id": name, "merchant": "Bakery"}])
+        [paid] = self.office.pay(
+            [{"user_id": name, "merchant": "Bakery", "fields": {"email": f"eve.{RUN}@example.org"}}]
+        )
+        self.desk.show("supervision/privacy", customer=f"eve.{RUN}@example.org")
+        self.page.see("No payment has this customer id", name)
         self.desk.show("supervision/privacy")
         self.page.click("textbox", "^customer id")
         self.enter(name)

@@ -192,6 +192,7 @@ class Guide(ClusterTest):
         self.nodes.ask("POST", f"/alerts/{self.orders[-1]}/review", '{"action": "confirm"}')
         self.await_message("Your order was cancelled")
         self.assertEqual(self.intents()[-1], ("pm_thief", "canceled"))
+        self.assertEqual(self.reported(self.orders[-1])["course"], "declined")
 
     def check_other_events(self):
         self.assertIn("204", fetch("POST", f"{self.stripe}/cards/pm_1/dispute?reason=product_not_received")[1])

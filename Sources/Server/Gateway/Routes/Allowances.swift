@@ -10,6 +10,9 @@ extension Route {
         Route(.GET, "/allowances", .analyst, query: ["user_id", "offset", "limit", "consistency"]) {
             try await $0.allowances($1)
         },
+        Route(.GET, "/transactions/{id}/allowance", .analyst) {
+            try .json(try await $0.services.allowances.preview(forCustomerOf: try await $0.namedPayment($1)))
+        },
         Route(.POST, "/transactions/{id}/allowance", .analyst, body: .json(8192)) { try await $0.postAllowance($1) },
         Route(.DELETE, "/transactions/{id}/allowance", .analyst) { try await $0.endAllowance($1) },
     ]
@@ -47,7 +50,7 @@ extension Responder {
             })
     }
 
-    private func namedPayment(_ request: Request) async throws -> TransactionView {
+    fileprivate func namedPayment(_ request: Request) async throws -> TransactionView {
         let id = try await transactionID(request)
         guard let payment = try await services.payments.transaction(id, consistency: .linearizable) else {
             throw Problem(.notFound, "there is no transaction \(id)")

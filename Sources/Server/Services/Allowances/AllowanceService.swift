@@ -43,6 +43,17 @@ public struct AllowanceService: LedgerService {
         return receipt
     }
 
+    public func preview(forCustomerOf payment: TransactionView) async throws(BackendError) -> AllowancePreview {
+        let state = try await coordinator.control(.linearizable)
+        var receipt = AllowanceReceipt()
+        if state.registry.version >= .v0_5 {
+            _ = try entry(for: payment, state.registry.program, &receipt)
+        } else {
+            receipt.refusal = "can't be allowed before the upgrade is finished"
+        }
+        return AllowancePreview(receipt, needsApproval: state.approvals.isRequired)
+    }
+
     public func end(forCustomerOf payment: TransactionView, by author: Author) async throws(BackendError)
         -> ChangeReceipt
     {
