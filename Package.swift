@@ -147,6 +147,7 @@ let package = Package(
         .library("CIdn2", apt: ["libidn2-dev"]),
         .target(name: "CRegex", path: "Sources/C/CRegex", linkerSettings: [.linkedLibrary("re2")]),
         .target(name: "CMaxMind", path: "Sources/C/CMaxMind", linkerSettings: [.linkedLibrary("maxminddb")]),
+        .target(name: "CAvro", path: "Sources/C/CAvro", linkerSettings: [.linkedLibrary("avro")]),
         .library("CXXHash", apt: ["libxxhash-dev"]),
         // Some builds of RocksDB have no type information, which a subclass would otherwise need.
         .target(
@@ -238,7 +239,7 @@ let package = Package(
             "Server/KafkaIngest",
             [
                 "API", "Kafka", "Coordinator", "LedgerStore", "Ledger", "Security", "Basics", "PaymentTables", "Tables",
-                "Detection", deque, logging, metrics,
+                "Detection", "CAvro", deque, logging, metrics,
             ]),
         // One type for each feature, between the routes and the coordinator.
         .module(

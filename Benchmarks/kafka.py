@@ -6,13 +6,15 @@ no Kafka, and gets the same payments in batches, in turns. A turn ends when all 
 the topic has their decisions. Prints each round, then medians with the lowest and the highest value.
 
 backlog and mapped are written while the nodes pause, so their rates leave the producer out. live is written at --rate
-while they read. outage freezes the mock brokers, and times the nodes' return beside that of a plain producer.
-Needs PyYAML and confluent-kafka.
+while they read. avro has mapped as its reference, with the same rows.
+outage freezes the mock brokers, and times the nodes' return beside that of a plain producer.
+Needs PyYAML, confluent-kafka and fastavro.
 """
 
 from __future__ import annotations
 
 import argparse
+import io
 import json
 import os
 import random
@@ -27,6 +29,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from pathlib import Path
 
+import fastavro  # type: ignore[import-not-found]
 from confluent_kafka import Consumer, Producer, TopicPartition  # type: ignore[import-not-found]
 
 from load import NODES, Connection
@@ -34,7 +37,7 @@ from shop import BATCH, payment
 from shop_cluster import ShopCluster
 from turns import PROGRAM, comparison, order, positive, spread
 
-PARTS = ("backlog", "live", "mapped", "posts", "outage")
+PARTS = ("backlog", "live", "mapped", "avro", "posts", "outage")
 OUTAGE_SECONDS = 10
 # After the brokers acknowledge records again.
 POST_LIMIT_SECONDS = 1.5
@@ -43,7 +46,7 @@ PARTITIONS = 12
 CONNECTIONS = 64
 # Brokers that outlive a run have topics of their own for each.
 PREFIX = f"redoubt-benchmark-{int(time.time())}"
-TOPICS = {name: f"{PREFIX}.{name}" for name in ("payments", "orders", "decisions", "alerts", "dead-letters")}
+TOPICS = {name: f"{PREFIX}.{name}" for name in ("payments", "orders", "avro", "decisions", "alerts", "dead-letters")}
 # What the mapped topic calls the API's fields.
 OWN_NAMES = {"user_id": "customer", "reference": "order", "amount": "cents", "merchant": "shop", "device_id": "device"}
 Figures = dict[str, float]
@@ -58,11 +61,34 @@ def as_change_event(line: str) -> str:
     return json.dumps({"before": None, "after": after, "source": {"table": "orders"}, "op": "c"}, separators=(",", ":"))
 
 
+def avro_type(name: str, value: object) -> object:
+    """As Debezium has it, where each column may be null."""
+    if not isinstance(value, dict):
+        return {str: "string", int: "long", bool: "boolean"}.get(type(value), "string")
+    fields = [{"name": key, "type": ["null", avro_type(key, member)]} for key, member in value.items()]
+    return {"type": "record", "name": name, "fields": fields}
+
+
+SCHEMA = avro_type("envelope", json.loads(as_change_event(payment(0))))
+PARSED_SCHEMA = fastavro.parse_schema(SCHEMA)
+
+
+def as_avro(line: str) -> bytes:
+    """Behind a registry's header with the id 1."""
+    value = io.BytesIO()
+    value.write(bytes([0, 0, 0, 0, 1]))
+    fastavro.schemaless_writer(value, PARSED_SCHEMA, json.loads(as_change_event(line)))
+    return value.getvalue()
+
+
 def use_kafka(shop: ShopCluster, brokers: str) -> None:
     columns = OWN_NAMES | {f"fields.{name}": name for name in json.loads(payment(0))["fields"]}
     mapping = {"columns": columns, "minor_units": True}
     orders = {"name": TOPICS["orders"], "root": "after", "filter": {"op": "c"}, "mapping": mapping}
-    shop.settings += f"kafka: {json.dumps({'decisions_topic': TOPICS['decisions'], 'topics': [orders]})}\n"
+    schema = shop.home.parent / "order.avsc"
+    schema.write_text(json.dumps(SCHEMA))
+    kafka = {"decisions_topic": TOPICS["decisions"], "topics": [orders, orders | {"name": TOPICS["avro"]}]}
+    shop.settings += f"kafka: {json.dumps(kafka | {'schemas': {'files': {1: str(schema)}}})}\n"
     shop.options += ["--kafka", brokers]
     shop.environment |= {
         "REDOUBT_KAFKA_TOPIC": TOPICS["payments"],
@@ -125,9 +151,9 @@ class Stream:
         del self._producer
 
     def measure(self, part: str, lines: list[str]) -> Figures:
-        topic = TOPICS["orders" if part == "mapped" else "payments"]
-        values = map(as_change_event, lines) if part == "mapped" else lines
-        records = [(json.loads(line)["user_id"], value) for line, value in zip(lines, values, strict=True)]
+        topic = TOPICS[{"mapped": "orders", "avro": "avro"}.get(part, "payments")]
+        forms: dict[str, Callable[[str], str | bytes]] = {"mapped": as_change_event, "avro": as_avro}
+        records = [(json.loads(line)["user_id"], forms.get(part, str)(line)) for line in lines]
         goal = self._decisions() + len(lines)
         leader = self.shop.leader()
         if part != "live":
@@ -150,7 +176,7 @@ class Stream:
         """Returns when the brokers have the payment."""
         self._produce(TOPICS["payments"], [(json.loads(line)["user_id"], line)], rate=float("inf"))
 
-    def _produce(self, topic: str, records: list[tuple[str, str]], rate: float) -> None:
+    def _produce(self, topic: str, records: list[tuple[str, str | bytes]], rate: float) -> None:
         began = time.monotonic()
         for first in range(0, len(records), 100):
             time.sleep(max(0, began + first / rate - time.monotonic()))
@@ -178,16 +204,17 @@ class Stream:
 
 
 def compare(part: str, stream: Stream, reference: ShopCluster, options: argparse.Namespace) -> None:
-    found: dict[str, list[Figures]] = {part: [], "batches": []}
+    other = "mapped" if part == "avro" else "batches"
+    found: dict[str, list[Figures]] = {part: [], other: []}
     for turn in range(options.rounds):
         lines = [payment(random.randrange(options.customers)) for _ in range(options.payments)]
         for name in order(found, turn):
-            found[name].append(stream.measure(part, lines) if name == part else in_batches(reference, lines))
+            found[name].append(in_batches(reference, lines) if name == "batches" else stream.measure(name, lines))
             text = ", ".join(f"{value:.0f} {figure}" for figure, value in found[name][-1].items())
             print(f"  round {turn + 1}, {name}: {text}", flush=True)
     for figure in found[part][0]:
         values, references = ([figures[figure] for figures in rounds] for rounds in found.values())
-        print(f"{part}, {figure}: {comparison(values, 'batches', references)}", flush=True)
+        print(f"{part}, {figure}: {comparison(values, other, references)}", flush=True)
 
 
 def producer_count(name: str) -> float:
@@ -284,7 +311,7 @@ def main() -> None:
         reference = ShopCluster(folder / "batches", PROGRAM, 10, False, options.customers)
         use_kafka(shop, brokers)
         compared = [part for part in options.only if part not in ("posts", "outage")]
-        for cluster in [shop, reference] if compared else [shop]:
+        for cluster in [shop, reference] if set(compared) - {"avro"} else [shop]:
             cluster.has_cookbook = False
             stack.callback(cluster.stop, wipes=True)
             cluster.start()

@@ -12,7 +12,7 @@ PATH=$TOOLS/bin:$PATH:/usr/sbin
 # oidc-provider-mock fails with Authlib 1.10.
 SYSTEM_TEST_PACKAGES=('moto[s3]==5.2.1' flask flask-cors PyYAML==6.0.3 standardwebhooks==1.4.2 pyarrow==27.0.0
     openpyxl==3.1.5 oidc-provider-mock==0.3.4 authlib==1.6.5 confluent-kafka==2.6.1 cryptography==48.0.0
-    lightgbm==4.7.0 pandas==3.1.2 mmdb_writer==0.2.7)
+    lightgbm==4.7.0 pandas==3.1.2 mmdb_writer==0.2.7 fastavro==1.16.0)
 
 MARKDOWN=markdown-it-py==4.4.0
 

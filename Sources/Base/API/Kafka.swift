@@ -145,6 +145,12 @@ public struct KafkaReaderStatus: Codable, Equatable, Sendable {
         public var reports: Int?
         /// Records that were left out on purpose.
         public var filtered, tombstones: Int?
+        /// The offsets that the ledger has passed. Each is in one of the next four, in one of the two above, a dead letter
+        /// or a report that waits. Nodes before version 0.5 send none of these five.
+        public var offsets: Int?
+        public var stored, repeated, erased: Int?
+        /// Offsets without a record: transaction markers, and records that were aborted or compacted away.
+        public var gaps: Int?
 
         public init() {}
     }
@@ -217,6 +223,8 @@ public struct StreamAlarm: Codable, Equatable, Sendable, CustomStringConvertible
         case tooManyPartitions = "too_many_partitions"
         /// The ledger refuses the records for good.
         case refused
+        /// The registry does not give the schema of the next records.
+        case schemaRegistry = "schema_registry"
         /// The Kafka library can't continue.
         case failed
     }
@@ -235,7 +243,7 @@ public struct StreamAlarm: Codable, Equatable, Sendable, CustomStringConvertible
         needsOperator =
             switch kind {
             case .offsetExpired, .offsetBeyondEnd, .offsetOutOfRange, .otherCluster, .topicMissing, .topicReplaced: true
-            case .notAuthorized, .tooManyPartitions, .refused, .failed: false
+            case .notAuthorized, .tooManyPartitions, .refused, .schemaRegistry, .failed: false
             }
     }
 

@@ -6112,7 +6112,9 @@ components:
         queued_bytes: { type: integer }
         trouble: { type: string, description: "What went wrong last, if nothing has gone well since." }
         counters:
-          description: Counted since the node started.
+          description: >-
+            Counted since the node started. offsets is the sum of stored, repeated, filtered, tombstones, erased,
+            dead_letters, gaps and the reports that wait.
           type: object
           required: [batches, records, duplicates, dead_letters, conflicts, refusals, seeks, alarms, replacements]
           additionalProperties: { type: integer }
@@ -6165,6 +6167,7 @@ components:
             - not_authorized
             - too_many_partitions
             - refused
+            - schema_registry
             - failed
         message: { type: string }
         since: { type: string, format: date-time }

@@ -8,7 +8,9 @@ import Node
 package struct KafkaOptions: ParsableArguments {
     @Option(
         name: .long,
-        help: ArgumentHelp("The brokers, with commas between them. Default: $REDOUBT_KAFKA.", valueName: "host:port,…"))
+        help: ArgumentHelp(
+            "The brokers, with commas between them. Default: $REDOUBT_KAFKA, or those of --kafka-config.",
+            valueName: "host:port,…"))
     package var brokers: String?
 
     @Option(
@@ -32,16 +34,17 @@ package struct KafkaOptions: ParsableArguments {
     }
 
     package func connection() throws -> KafkaConnection {
-        guard let text = brokers ?? ClusterOptions.environment("REDOUBT_KAFKA") else {
-            throw ValidationError(
-                "No brokers. Run `source .redoubt/env` after `cluster/up --kafka …`, set REDOUBT_KAFKA, or pass "
-                    + "--brokers host:port.")
-        }
+        let text = brokers ?? ClusterOptions.environment("REDOUBT_KAFKA") ?? ""
         var connection = KafkaConnection(
             brokers: text.split(separator: ",").map(String.init), clientID: "redoubt-command",
             statisticsIntervalMilliseconds: 0)
         if let path = kafkaConfig ?? ClusterOptions.environment("REDOUBT_KAFKA_CONFIG") {
             try NodeConfiguration.readKafkaAccess(path: path, into: &connection)
+        }
+        guard !connection.brokers.isEmpty else {
+            throw ValidationError(
+                "No brokers. Run `source .redoubt/env` after `cluster/up --kafka …`, set REDOUBT_KAFKA, or pass "
+                    + "--brokers host:port.")
         }
         for property in property {
             let (name, value) = try Self.parse(property)

@@ -27,6 +27,8 @@ struct TopicPreview: CommandResult {
     }
 
     private static let shownCharacters = 600
+    /// Longer ids are taken to be random.
+    private static let uniqueLength = 16
     private static let missingTimeWarning =
         "payments have no occurred_at, so an update of one that was erased or has expired would be stored as a new "
         + "payment; map the time of the order"
@@ -35,18 +37,34 @@ struct TopicPreview: CommandResult {
     let records: [Record]
     let warnings: [String]
 
-    init(_ newest: [KafkaTail.Record], of topic: String, sources: [TopicSource]) {
+    init(
+        _ newest: [KafkaTail.Record], of topic: String, _ converter: RecordConverter, sources: [TopicSource],
+        allSources: [TopicSource]
+    ) {
         let interpreter = RecordInterpreter(sources)
         var hasOrderWithoutTime = false
+        var matches: [RecordInterpreter.Match] = []
+        var sourcesWithShortIDs: [TopicSource] = []
         self.topic = topic
-        records = newest.map { partition, received in
+        records = newest.map { partition, original in
+            var received = original
             var record = Record(partition: partition, offset: received.offset)
             guard !received.isEnvelope else { return record }
             do throws(RecordFault) {
+                received = try converter.converted(original)
+                let match = interpreter.match(received, in: topic)
+                if let match { matches.append(match) }
                 let event = try interpreter.event(of: received, in: topic, now: wallClockMicroseconds())
                 record.describe(event)
                 if case .payment(let payment) = event, !payment.isOccurrenceGiven, record.values["reference"] != nil {
                     hasOrderWithoutTime = true
+                }
+                let source = match?.source ?? TopicSource(name: topic)
+                if record.reading == .payment, let reference = record.values["reference"],
+                    reference.count - source.referencePrefix.count < Self.uniqueLength,
+                    !sourcesWithShortIDs.contains(source)
+                {
+                    sourcesWithShortIDs.append(source)
                 }
             } catch {
                 record.reading = .deadLetter
@@ -55,7 +73,6 @@ struct TopicPreview: CommandResult {
             if record.reason != nil { record.value = received.value.map { String(decoding: $0, as: UTF8.self) } }
             return record
         }
-        let matches = newest.compactMap { interpreter.match($0.record, in: topic) }
         let unusedSettings = sources.flatMap { source -> [String] in
             let own = matches.filter { $0.source == source }
             guard !own.isEmpty else { return ["none of these records fits an entry for \(source.holds.rawValue)"] }
@@ -63,7 +80,34 @@ struct TopicPreview: CommandResult {
                 "none of these \(source.holds.rawValue) has the key \($0), which the mapping names"
             }
         }
-        warnings = unusedSettings + (hasOrderWithoutTime && !sources.isEmpty ? [Self.missingTimeWarning] : [])
+        let prefixWarnings =
+            sourcesWithShortIDs.compactMap { Self.collision(of: $0, among: allSources) }
+            + sources.compactMap { Self.strayPrefix(of: $0, among: allSources) }
+        warnings =
+            unusedSettings + prefixWarnings + (hasOrderWithoutTime && !sources.isEmpty ? [Self.missingTimeWarning] : [])
+    }
+
+    /// Entries of one topic with one mapping read the same table.
+    private static func collision(of source: TopicSource, among all: [TopicSource]) -> String? {
+        let other = all.first {
+            $0.holds == .payments && $0.referencePrefix == source.referencePrefix
+                && ($0.name != source.name || $0.mapping != source.mapping)
+        }
+        return other.map {
+            "these payments have short ids, which those of another entry for \($0.name) may have too; if the two count "
+                + "on their own, give one of them a reference_prefix, and the same one to its outcomes and labels"
+        }
+    }
+
+    private static func strayPrefix(of source: TopicSource, among all: [TopicSource]) -> String? {
+        let payments = all.filter { $0.holds == .payments }
+        let ofTopic = payments.filter { $0.name == source.name }
+        let prefixes = (ofTopic.isEmpty ? payments : ofTopic).map(\.referencePrefix)
+        guard source.holds != .payments, !prefixes.isEmpty, !prefixes.contains(source.referencePrefix) else {
+            return nil
+        }
+        return
+            "the entry for \(source.holds.rawValue) has another reference_prefix than the payments, so it may name others"
     }
 
     var isFailure: Bool { records.contains { $0.reading == .deadLetter } }
@@ -104,10 +148,11 @@ extension TopicPreview.Record {
             values["transaction_id"] = payment.id?.description
             values["occurred_at"] = RFC3339.text(payment.transaction.occurredAtMicroseconds)
             describe(payment.transaction.fields)
-        case .outcome(let report, let name):
+        case .outcome(let report, let name, let time):
             reading = .outcome
             values["outcome"] = report.outcome.name
             values["outcome_code"] = report.code
+            values["occurred_at"] = time.map(RFC3339.text)
             values["provider_reference"] = report.providerReference
             describe(report.fields)
             describe(name)

@@ -1,6 +1,7 @@
 public import API
 import Basics
 import Kafka
+import Ledger
 import Synchronization
 
 extension StreamWorker {
@@ -13,14 +14,13 @@ extension StreamWorker {
             var status = lane.status
             if partition.topic != configuration.topic { status.topic = partition.topic }
             if snapshot.survey?.watermarks(of: partition) == nil { status.lag = nil }
-            if status.state == .stopped { status.alarm = snapshot.alarms[partition]?.alarm }
+            if status.state == .stopped { status.alarm = status.alarm ?? snapshot.alarms[partition]?.alarm }
             status.heldBack = statistics[partition]?.heldBack ?? 0
             return status
         }
         var counters = snapshot.counters
         counters.reports = snapshot.appliedReports
-        counters.filtered = snapshot.skipped[.filter] ?? 0
-        counters.tombstones = snapshot.skipped[.tombstone] ?? 0
+        counters.show(snapshot.fates)
         let isStandby = !sink.isLeading
         var status = KafkaReaderStatus(
             state: snapshot.readerState(partitions, isStandby: isStandby), topic: configuration.topic,
@@ -36,6 +36,14 @@ extension StreamWorker {
         if partitions.count > status.partitions.count { status.otherPartitions = partitions.filter { $0.topic != nil } }
         if !snapshot.warnings.isEmpty { status.warnings = snapshot.warnings.values.sorted() }
         return status
+    }
+
+    /// What is wrong with the records of a topic, as far as this node reads them.
+    public var topicProblems: [ClusterStatus.Problem] {
+        let watches = state.withLock { $0.reading == nil ? [:] : $0.topics }
+        return watches.sorted { $0.key < $1.key }.flatMap {
+            $0.value.problems(nowMilliseconds: monotonicMilliseconds())
+        }
     }
 }
 
@@ -91,7 +99,7 @@ extension StreamWorkerState {
             records += max(0, lane?.status.lag ?? 0, watermarks.high - next, hiddenEnd - next)
             let seenAge = seenEnds[partition]?.ageMilliseconds(ofOffset: next) ?? 0
             oldestMilliseconds = max(oldestMilliseconds, seenAge, (now - (lane?.oldestMicroseconds ?? now)) / 1_000)
-            if lane?.status.state == .stopped, let alarm = alarms[partition]?.alarm {
+            if lane?.status.state == .stopped, let alarm = lane?.status.alarm ?? alarms[partition]?.alarm {
                 backlog.cause = "\(partition) has stopped: \(alarm.message)"
             } else if seenAge > 0, next >= watermarks.high, hiddenEnd > next {
                 backlog.cause = backlog.cause ?? "a producer has left a transaction open in \(partition)"
@@ -114,11 +122,10 @@ extension KafkaPartitionStatistics {
 extension KafkaReaderStatus.Counters {
     mutating func count(_ outcome: BatchOutcome, records: Int) {
         switch outcome {
-        case .committed(let duplicates, let deadLetters, _):
+        case .committed(let receipt):
             batches += 1
             self.records += records
-            self.duplicates += duplicates
-            self.deadLetters += deadLetters
+            duplicates += receipt.duplicates
         case .conflict: conflicts += 1
         case .unavailable, .tooManyPartitions, .invalid: refusals += 1
         }

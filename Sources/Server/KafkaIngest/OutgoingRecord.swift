@@ -1,7 +1,9 @@
+public import API
 public import Kafka
 public import Ledger
 public import Logging
 import Security
+import Synchronization
 
 /// The records that decisions, alerts, dead letters and the audit log become. docs/integrate/kafka.md lists the headers.
 public enum OutgoingRecord {
@@ -57,7 +59,11 @@ public enum OutgoingRecord {
 /// After a failure the caller repeats everything that is not known to be acknowledged. Readers drop duplicates by the
 /// header `redoubt-alert-id`, or by the origin of a dead letter. Call `close` at the end.
 public final class StreamPublisher: Sendable {
+    private static let tolerated = Duration.seconds(15)
+
     private let producer: KafkaProducer
+    /// By topic: since when it has acknowledged nothing, and the last error.
+    private let unacknowledged = Mutex<[String: (since: ContinuousClock.Instant, error: KafkaError?)]>([:])
 
     /// Works without a reachable broker. Throws `invalidConfiguration` with the name of the field.
     public init(_ configuration: StreamConfiguration, logger: Logger) throws(KafkaError) {
@@ -65,11 +71,33 @@ public final class StreamPublisher: Sendable {
         producer = try KafkaProducer(configuration.producer, logger: logger)
     }
 
-    /// Returns when all are acknowledged.
+    /// Returns when all are acknowledged. They have one topic.
     /// - Throws: the first error. Other records may have arrived.
     public func publish(_ records: [KafkaRecord]) async throws(KafkaError) {
-        for result in try await producer.send(records) { _ = try result.get() }
+        guard let topic = records.first?.topic else { return }
+        unacknowledged.withLock { $0[topic] = $0[topic] ?? (.now, nil) }
+        do {
+            for result in try await producer.send(records) { _ = try result.get() }
+            unacknowledged.withLock { $0[topic] = nil }
+        } catch {
+            unacknowledged.withLock { $0[topic]?.error = error }
+            throw error
+        }
     }
+
+    /// One for each topic that has taken nothing for a while.
+    public var problems: [ClusterStatus.Problem] {
+        let waiting = unacknowledged.withLock { $0 }.filter { .now - $0.value.since >= Self.tolerated }
+        return waiting.sorted { $0.key < $1.key }.map { topic, wait in
+            ClusterStatus.Problem(
+                .kafka,
+                "the topic \(topic) takes no records: \(wait.error.map { "\($0)" } ?? "the brokers don't answer")",
+                nextStep: "Check that the topic exists, and that the nodes may write to it. Nothing is lost meanwhile.")
+        }
+    }
+
+    /// Another node sends from now on.
+    public func forgetWaits() { unacknowledged.withLock { $0 = [:] } }
 
     @discardableResult
     public func close(flushMilliseconds: Int) async -> Int {

@@ -9,6 +9,8 @@ public struct DecodedRecord: Sendable, Equatable {
     public var record: ProposedRecord
     /// The sender chose the id, so it does not show when it was first used.
     public var mayBeKnown: Bool
+    /// Its customer belongs to another shard.
+    var isForeign = false
 
     package init(record: ProposedRecord, mayBeKnown: Bool) {
         self.record = record
@@ -24,6 +26,7 @@ public struct RecordDecoder: Sendable {
     package var clock: @Sendable () -> Int64 = wallClockMicroseconds
     private let intake: @Sendable () -> Intake
     var watch: IntakeWatch?
+    var shard: ClusterShard?
     private let interpreter: RecordInterpreter
 
     public init(
@@ -45,7 +48,7 @@ public struct RecordDecoder: Sendable {
             if let value = received.value, received.isEnvelope { return .payment(try open(value, received)) }
             switch try interpreter.event(of: received, in: partition.topic, now: clock()) {
             case .payment(let submitted): return .payment(try seal(submitted, received, partition, clusterID))
-            case .outcome(let report, let payment): return .outcome(report, of: payment)
+            case .outcome(let report, let payment, let time): return .outcome(report, of: payment, at: time)
             case .label(var label, let payment):
                 label.number = labelNumber(received, partition, clusterID)
                 return .label(label, of: payment)
@@ -66,6 +69,20 @@ public struct RecordDecoder: Sendable {
         return DeadLetter(
             offset: received.offset, reason: fault.code.rawValue, detail: fault.detail,
             content: content.seal(at: received.offset, of: StreamPartition(partition), sealer))
+    }
+
+    /// For an outcome or a label without a payment. Its row may be that of an erased customer, whom nothing else would
+    /// show, so the letter keeps only what the settings read.
+    func deadLetter(
+        withExcerptOf received: KafkaReceivedRecord, of partition: KafkaPartition, _ fault: RecordFault
+    ) -> DeadLetter {
+        deadLetter(interpreter.excerpt(of: received, in: partition.topic) ?? received, of: partition, fault)
+    }
+
+    func isErased(
+        _ letter: DeadLetter, of partition: KafkaPartition, writtenAt time: Int64, by deleted: DeletedPayments
+    ) -> Bool {
+        deleted.contains(letter, in: StreamPartition(partition), writtenAt: time, sealer, blindIndex)
     }
 
     private func notes(about received: KafkaReceivedRecord, in topic: String) -> DeadLetterNotes {
@@ -189,9 +206,10 @@ public struct RecordDecoder: Sendable {
         let removed = intake().prepare(&submitted)
         let id = submitted.id ?? derivedID(received, partition, clusterID)
         watch?.count(submitted, removed: removed, isLive: true)
-        return DecodedRecord(
-            record: submitted.sealed(as: id, sealer, blindIndex),
-            mayBeKnown: submitted.id != nil)
+        var decoded = DecodedRecord(
+            record: submitted.sealed(as: id, sealer, blindIndex), mayBeKnown: submitted.id != nil)
+        if let shard { decoded.isForeign = shard.owner(ofCustomer: submitted.transaction.userID) != shard.number }
+        return decoded
     }
 
     /// The record's own time, so that every reading gives the same payment. Nil: it has none that can be right.
@@ -243,14 +261,14 @@ public struct RecordFault: Error, Sendable, Equatable, CustomStringConvertible {
         case notJSON = "not_json"
         /// Valid JSON with invalid fields.
         case invalidFields = "invalid_fields"
-        /// The envelope's version or schema is unknown.
+        /// The envelope's version or schema is unknown, or the id of an Avro schema.
         case unknownSchema = "unknown_schema"
         /// A header is missing or invalid, or the encrypted value is not a payment.
         case malformedEnvelope = "malformed_envelope"
         case unknownKey = "unknown_key"
         /// The value or the id was changed after sealing.
         case tampered
-        /// Avro, Protobuf or another binary format.
+        /// Protobuf or another binary format, or Avro that no schema reads.
         case binaryFormat = "binary_format"
         /// An outcome or a label whose payment has not come.
         case unknownTransaction = "unknown_transaction"

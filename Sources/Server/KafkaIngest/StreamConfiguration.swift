@@ -15,6 +15,7 @@ public struct StreamConfiguration: Sendable, Equatable {
     public var topic: String
     /// Further topics, and how `topic` is read if it has another form than the API's. They need version 0.4.
     public var sources: [TopicSource] = []
+    public var schemas = SchemaCatalog()
     /// Gets the ledger's offsets, for other tools to display.
     public var group = "redoubt"
     /// So many clusters share the topic. This one reads the partitions whose numbers leave the remainder `shard`.

@@ -52,6 +52,7 @@ public final class StreamMetrics: Sendable {
         ("redoubt_stream_reports_total", "Outcomes and labels that have found their payments.", { $0.reports }),
         ("redoubt_stream_filtered_total", "Records that a filter or a mapping leaves out.", { $0.filtered }),
         ("redoubt_stream_tombstones_total", "Deletions in mapped topics, which are left out.", { $0.tombstones }),
+        ("redoubt_stream_erased_total", "Records that an erasure or retention leaves out.", { $0.erased }),
         ("redoubt_stream_conflicts_total", "Batches that did not begin at the ledger's offset.", { $0.conflicts }),
         ("redoubt_stream_refusals_total", "Batches that the ledger could not take at the time.", { $0.refusals }),
         ("redoubt_stream_seeks_total", "Times that reading was moved to the ledger's offset.", { $0.seeks }),

@@ -32,9 +32,8 @@ public struct LedgerOffset: Sendable, Equatable {
 
 /// The ledger's answer to a batch.
 public enum BatchOutcome: Sendable, Equatable {
-    /// A majority has committed it. `deadLetters` includes those that the ledger found: ids that belong to other
-    /// payments. For `settledReports` see `StreamReceipt`.
-    case committed(duplicates: Int, deadLetters: Int, settledReports: [UInt32] = [])
+    /// A majority has committed it.
+    case committed(StreamReceipt)
     /// The ledger has another offset of a partition, or one of another Kafka cluster. It took nothing.
     case conflict
     /// The ledger already keeps the offsets of as many partitions as it may. It took nothing.

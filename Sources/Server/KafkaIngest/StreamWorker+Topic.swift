@@ -38,15 +38,29 @@ extension StreamWorker {
         state.withLock { _ = $0.startedTopics.insert(name) }
     }
 
+    /// With `start: latest`, a topic that does not exist yet starts at its beginning: its first record may be what creates it.
+    private func storeStart(ofMissing name: String, _ offsets: [KafkaPartition: LedgerOffset]?) async throws {
+        let first = KafkaPartition(topic: name, number: 0)
+        guard !hasStart(name), let offsets, offsets[first] == nil else { return }
+        try await sink.begin(first, at: LedgerOffset(clusterID: try await clusterID(), next: 0))
+    }
+
     // MARK: The ends
 
-    /// Where this cluster's partitions of all topics end now. Those without records are left out.
+    /// Where this cluster's partitions of all topics end now, also behind open transactions. Those without records are
+    /// left out.
     package func ends() async throws(KafkaError) -> [(partition: KafkaPartition, end: LedgerOffset)] {
+        let uncommitted = try uncommittedLookUp.withLock { kept throws(KafkaError) in
+            if let kept { return kept }
+            let lookUp = try KafkaLookUp(configuration.connection, seesOpenTransactions: true, logger: logger)
+            kept = lookUp
+            return lookUp
+        }
         var ends: [(partition: KafkaPartition, end: LedgerOffset)] = []
         for name in configuration.incomingTopics {
             guard let topic = try await check(name) else { continue }
             let clusterID = try await clusterID()
-            for (partition, end) in try await watermarks(in: topic) {
+            for (partition, end) in try await watermarks(in: topic, uncommitted) {
                 let marks = try end.get()
                 // The ledger may never get an offset for an empty partition, and an erasure would wait for that.
                 guard marks.high > marks.low else { continue }
@@ -57,7 +71,7 @@ extension StreamWorker {
     }
 
     private func watermarks(
-        in topic: KafkaTopic
+        in topic: KafkaTopic, _ lookUp: KafkaLookUp
     ) async throws(KafkaError) -> [(KafkaPartition, Result<KafkaWatermarks, KafkaError>)] {
         guard let shard = shard() else {
             throw KafkaError(.other, "no majority of the nodes has the same kafka.shard, shards and partitioner yet")
@@ -131,11 +145,12 @@ extension StreamWorker {
         updateAlarm(of: name, absence: topic == nil ? absence : nil)
         guard let topic else {
             doubt(survey.offsets?.filter { $0.key.topic == name } ?? [:])
+            try await storeStart(ofMissing: name, survey.offsets)
             throw KafkaError(.unknownTopic, absence)
         }
         try await storeStart(of: topic)
         survey.clusterID = try await clusterID()
-        for (partition, end) in try await watermarks(in: topic) {
+        for (partition, end) in try await watermarks(in: topic, lookUp) {
             survey.ends[partition] = end
             if case .failure(let error) = end { survey.trouble = survey.trouble ?? "\(error)" }
         }

@@ -17,6 +17,8 @@ public final class StreamWorker: Sendable {
     let configuration: StreamConfiguration
     let sink: any StreamSink
     let lookUp: KafkaLookUp
+    /// For erasures, and made by the first one.
+    let uncommittedLookUp = Mutex<KafkaLookUp?>(nil)
     let decoder: RecordDecoder
     /// Nil while the cluster has not agreed on one.
     let shard: @Sendable () -> ClusterShard?
@@ -68,6 +70,7 @@ public final class StreamWorker: Sendable {
         for task in tasks.withLock({ $0 }) { task.cancel() }
         async let closed: Void = lookUp.close()
         await consumer?.close()
+        await uncommittedLookUp.withLock { $0.take() }?.close()
         await closed
     }
 
@@ -115,7 +118,13 @@ public final class StreamWorker: Sendable {
         var failure: KafkaError?
         do {
             let session = try ReadingSession(self, survey)
-            state.withLock { [consumer = session.consumer] in $0.consumer = consumer }
+            let watches = configuration.incomingTopics.map {
+                ($0, TopicWatch($0, holdsPayments: configuration.hasPayments(in: $0)))
+            }
+            state.withLock { [consumer = session.consumer] state in
+                state.consumer = consumer
+                state.topics = Dictionary(uniqueKeysWithValues: watches)
+            }
             try await session.run()
         } catch {
             failure = error

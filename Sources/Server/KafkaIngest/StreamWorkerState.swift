@@ -20,7 +20,8 @@ struct StreamWorkerState {
     var isStopped = false
     var counters = KafkaReaderStatus.Counters()
     var appliedReports = 0
-    var skipped: [RecordSkip: Int] = [:]
+    var fates = RecordFates()
+    var topics: [String: TopicWatch] = [:]
     /// Why the last consumer failed or the ledger's offsets cannot be read; nil when all is well.
     var trouble: String?
     /// With `start: latest`: the ledger has the offsets at which these topics start.
@@ -65,7 +66,7 @@ struct StreamWorkerState {
 struct ReadingView {
     struct Lane {
         let status: KafkaReaderStatus.Partition
-        /// When the first record that it holds was written.
+        /// Since when the first record that it holds has been unread.
         let oldestMicroseconds: Int64?
         let waitingCount: Int
     }

@@ -37,7 +37,7 @@ struct NodeBackend: GatewayBackend, NodePart {
 
     var clusterProblems: ClusterProblems { ClusterProblems(core: core, scheduler: scheduler) }
 
-    var mayLackStreamedPayments: Bool { streams?.problems.isEmpty == false }
+    var mayLackStreamedPayments: Bool { streams?.worker.report.backlog?.problem != nil }
 
     func makeServices() -> LedgerServices {
         LedgerServices(
@@ -84,7 +84,8 @@ struct NodeBackend: GatewayBackend, NodePart {
             nowSeconds: coordinator.clock.now / 1_000_000, payments: coordinator.known(\.transactionCount),
             isRevoked: core.access.isRevoked)
         let all: [[ClusterStatus.Problem]] = [
-            coordinator.intakeWatch.problems, streams?.problems ?? [], shardWatch.problems, tokens, space.problems,
+            coordinator.intakeWatch.problems, streams?.problems ?? [], sending.problems, shardWatch.problems, tokens,
+            space.problems,
             core.failingJobs.problems(with: leaderJobs.failures), [scheduler?.targetWatch.problem].compactMap(\.self),
         ]
         return all.flatMap(\.self)

@@ -46,10 +46,14 @@ extension NodeConfiguration {
         return configuration
     }
 
-    /// For commands: reads how a node reaches the brokers, and ignores all other keys of the file.
+    /// For commands: reads how a node reaches the brokers, and ignores all other keys of the file. Brokers
+    /// that the connection has already stay.
     package static func readKafkaAccess(path: String, into connection: inout KafkaConnection) throws {
         var root = try ConfigurationSection(file: path, yaml: try yaml(at: path))
         try root.optionalSection("kafka") { section in
+            if connection.brokers.isEmpty, section.keys.contains("brokers") {
+                connection.brokers = try section.strings("brokers")
+            }
             try readAccess(&section, into: &connection)
             section.ignoreOtherKeys()
         }

@@ -13,6 +13,7 @@ extension NodeConfiguration {
     static func readSources(_ section: inout ConfigurationSection, into configuration: inout StreamConfiguration) throws
     {
         configuration.sources = try sources(&section, topic: configuration.topic, hasPayments: true)
+        configuration.schemas = try schemas(&section, topic: configuration.topic, sources: configuration.sources)
         if let own = configuration.incomingTopics.dropFirst().first(where: configuration.outgoingTopics.contains) {
             throw section.error("topics", "names \(own), which the nodes write to")
         }
@@ -23,13 +24,15 @@ extension NodeConfiguration {
 
     /// For commands: reads how a node reads its topics, and ignores all other keys of the file.
     /// - Parameter topic: counts if the file has no `kafka.topic`.
-    package static func readKafkaSources(path: String, topic: String) throws -> (topic: String, sources: [TopicSource])
-    {
+    package static func readKafkaSources(path: String, topic: String) throws -> (
+        topic: String, sources: [TopicSource], schemas: SchemaCatalog
+    ) {
         var root = try ConfigurationSection(file: path, yaml: try yaml(at: path))
         return try root.section("kafka") { section in
             let named = try section.optionalString("topic")
             section.ignoreOtherKeys()
-            return (named ?? topic, try sources(&section, topic: named ?? topic, hasPayments: named != nil))
+            let sources = try sources(&section, topic: named ?? topic, hasPayments: named != nil)
+            return (named ?? topic, sources, try schemas(&section, topic: named ?? topic, sources: sources))
         }
     }
 
@@ -69,6 +72,10 @@ extension NodeConfiguration {
             throw section.error("mapping", error.reason)
         }
         source.root = try section.optionalString("root")
+        source.referencePrefix = try section.optionalString("reference_prefix") ?? ""
+        guard source.referencePrefix.wholeMatch(of: #/[!-~]{0,32}/#) != nil else {
+            throw section.error("reference_prefix", "must have at most 32 ASCII characters, without spaces")
+        }
         try section.optionalSection("filter") { filter in
             for key in filter.keys { source.filter[key] = try filter.strings(key) }
         }

@@ -178,12 +178,13 @@ extension LedgerModel {
             }
         }
         own.removeAll { isErased($0.user, at: $0.offset, of: $0.partition) }
-        var (accepted, dropped) = (0, 0)
+        var (accepted, dropped, erased) = (0, 0, 0)
         for (record, (origin, offset)) in zip(group.records, group.places) {
             let partition = origins[origin].range.partition
             let known = fingerprint(of: record, stored)
             if isErased(record.userKey, at: offset, of: partition) {
                 count(Counted.droppedUnread)
+                erased += 1
                 dropped += 1
             } else if let first = holder(of: record, stored) {
                 // The id of a deleted payment may decide instead of the reference.
@@ -203,7 +204,9 @@ extension LedgerModel {
         }
         var receipt = StreamReceipt(
             nextOffset: origins[0].range.nextOffset, accepted: accepted, duplicates: dropped, deadLetters: own.count)
+        if version >= .v0_5 { receipt.erased = erased }
         if case .streamed(let given) = outcome {
+            receipt.repeatedReports = min(given.repeatedReports, given.settledReports.count)
             receipt.settledReports = follow(reportsOf: group, settled: given.settledReports, &stored, observed)
         }
         try require(outcome, is: .streamed(receipt), "streams: the answer")

@@ -1,5 +1,6 @@
 import API
 import Basics
+import CRdkafka
 import Kafka
 import KafkaIngest
 import Ledger
@@ -94,6 +95,46 @@ import Testing
         #expect(ledger.reported == [0, 1, 5].map(id))
         #expect(ledger.deadLetters(outcomes).map { "\($0.offset) \($0.reason)" } == ["1 unknown_transaction"])
         await second.stop()
+    }
+
+    @Test func `has a fate for each offset, also when answers are lost`() async throws {
+        ledger.mood = .troubled(percent: 20, seed: 3)
+        try await send(0..<500)
+        try await brokers.send((0..<50).map { KafkaRecord(topic: "payments", partition: $0 % 12, value: [0x78]) })
+        let worker = try brokers.makeWorker(ledger) { $0.batchRecords = 20 }
+        try await eventually { worker.report.counters.offsets == 550 }
+        #expect(worker.report.counters.stored == 500 && worker.report.counters.deadLetters == 50)
+        await worker.stop()
+    }
+
+    @Test func `is not as old as a slow clock says`() async throws {
+        let worker = try brokers.makeWorker(ledger)
+        try await eventually { worker.report.state == .running && worker.report.lag == 0 }
+        ledger.mood = .refusing(.unavailable(reason: "full", retryAfterMilliseconds: 1))
+        let hourAgo = wallClockMicroseconds() / 1_000 - 3_600_000
+        try await brokers.send([
+            KafkaRecord(topic: "payments", partition: 0, value: json(1), timestampMilliseconds: hourAgo)
+        ])
+        try await eventually { worker.report.heldRecords == 1 && worker.report.backlog?.records == 1 }
+        #expect(try #require(worker.report.backlog?.oldestSeconds) < 600)
+        await worker.stop()
+    }
+
+    @Test func `begins at the first record of a topic that is created later`() async throws {
+        let source = TopicSource(name: "later")
+        try brokers.createTopic("later", partitions: 4)
+        brokers.setError(of: "later", to: RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART)
+        let worker = try brokers.makeWorker(ledger) {
+            $0.sources = [source]
+            $0.start = .latest
+        }
+        try await eventually { ledger.offsets[KafkaPartition(topic: "later", number: 0)] != nil }
+        ledger.fail(with: KafkaError(.other, "no leader"))
+        brokers.setError(of: "later", to: nil)
+        try await brokers.send((0..<4).map { envelope(Int($0), topic: "later", partition: $0) })
+        ledger.fail(with: nil)
+        try await eventually { ledger.count == 4 }
+        await worker.stop()
     }
 
     @Test func `has the age of the first survey that saw a record`() {

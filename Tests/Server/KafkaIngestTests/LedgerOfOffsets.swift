@@ -92,7 +92,7 @@ final class LedgerOfOffsets: StreamSink {
     func apply(_ reports: [RecordReading]) -> [TopicReportResult] {
         state.withLock { state in
             reports.map { report in
-                guard case .outcome(_, .id(let id)) = report, state.known.contains(id) else {
+                guard case .outcome(_, .id(let id), _) = report, state.known.contains(id) else {
                     return .postponed(RecordFault(.unknownTransaction, "no payment"))
                 }
                 state.reported.append(id)
@@ -158,6 +158,9 @@ final class LedgerOfOffsets: StreamSink {
             state.deadLetters[partition, default: []] += origin.deadLetters
         }
         state.batches.append(batch)
-        return .committed(duplicates: duplicates, deadLetters: batch.deadLetterCount)
+        return .committed(
+            StreamReceipt(
+                nextOffset: batch.origins[0].range.nextOffset, accepted: batch.records.count - duplicates,
+                duplicates: duplicates, deadLetters: batch.deadLetterCount))
     }
 }

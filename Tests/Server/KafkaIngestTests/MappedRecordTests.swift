@@ -72,7 +72,7 @@ import Testing
         for (text, source) in try [
             (Self.order, source()), ("\0\0\0\u{1}\u{2}" + Self.order, source()),
             (#"{"schema":null,"payload":{"after":\#(Self.order)}}"#, source(root: "payload.after")),
-            (#"{"payload":\#(quoted)}"#, source(root: "payload")),
+            (#"{"payload":\#(quoted)}"#, source(root: "payload")), (quoted, source()),
             (#"{"specversion":"1.0","data":\#(Self.posted)}"#, source(.payments, nil, root: "data")),
             (#"{"\u0069d":"7","buyer.id":"ada","total":"12.50","card.brand":"visa","status":"pending"}"#, source()),
         ] {
@@ -128,6 +128,48 @@ import Testing
         #expect(label.labelledAtMicroseconds == 1_700_000_001_000_000)
     }
 
+    @Test func `is filtered out only by a value that it has`() throws {
+        let outcomes = try source(.outcomes, filter: ["op": ["u"], "row.status": ["paid"]])
+        let table = decoder(outcomes, try source(filter: ["op": ["c"]]))
+        for text in [#"{"op":"d"}"#, #"{"op":null}"#, #"{"op":"u","row":null}"#, #"{"op":"u","row":{"status":"new"}}"#]
+        {
+            #expect(try event(text, table) == .skipped(.filter), "\(text)")
+        }
+        for (text, key) in [
+            ("{}", "op"), (#"{"row":{"status":"new"}}"#, "op"), (#"{"op":"u","row":{}}"#, "row.status"),
+        ] {
+            #expect(fault(text, table)?.detail.contains("lacks the key \(key),") == true, "\(text)")
+        }
+        let mixed = decoder(outcomes, try source(filter: ["$header.ce_type": ["order"]]))
+        #expect(try event("{}", mixed, type: "parcel") == .skipped(.filter))
+        #expect(try event(#"{"op":"d"}"#, mixed) == .skipped(.filter) && fault("{}", mixed) != nil)
+        #expect(try event("{}", decoder(source(filter: ["paid_at": ["*"]]))) == .skipped(.filter))
+    }
+
+    @Test func `has the prefix of its entry before its own references`() throws {
+        func prefixed(_ holds: TopicSource.Content, _ text: String) throws -> RecordEvent {
+            var source = try source(holds, nil)
+            source.referencePrefix = "p-"
+            return try event(text, decoder(source))
+        }
+        let renamed = try event(Self.posted.replacing(#""7""#, with: #""p-7""#), decoder())
+        #expect(try prefixed(.payments, Self.posted) == asRow(renamed))
+        let label = try prefixed(.labels, #"{"reference":7,"provider_reference":"ch_1","label":"fraud"}"#)
+        guard case .label(_, let names) = label,
+            case .outcome(_, let name, _) = try prefixed(.outcomes, #"{"provider_reference":"ch_1","outcome":"paid"}"#)
+        else { throw RecordFault(.invalidFields, "no reports") }
+        #expect(names == .references(["ch_1", "p-7"]) && name == .references(["ch_1"]))
+    }
+
+    @Test func `gives an outcome its own time, but not that of its payment`() throws {
+        let text = #"{"reference":7,"outcome":"paid","occurred_at":"2023-11-14T22:13:21Z"}"#
+        let times = try [nil, "columns: {user_id: buyer, occurred_at: occurred_at}"].map { mapping -> Int64? in
+            guard case .outcome(_, _, let time) = try event(text, decoder(source(.outcomes, mapping))) else { return 0 }
+            return time
+        }
+        #expect(times == [1_700_000_001_000_000, nil])
+    }
+
     @Test func `is refused with its cause, and without its values`() throws {
         let bare = try source(.payments, "columns: {user_id: buyer, occurred_at: at}")
         let verdict = #"{"reference":"7","label":"fraud","source":"\#(LabelSources.verdictPrefix)secret"}"#
@@ -144,7 +186,7 @@ import Testing
             (#"{"id":7,"status":"secret"}"#, source(.outcomes), "must be authorised or declined"),
             (verdict, source(.labels, nil), "analyst's own verdict"),
             ("\0\0\0\u{1}\u{2}\u{C}secret", source(), "Avro or Protobuf with the registry's schema 258"),
-            ("\u{8}\u{1}\u{12}\u{6}secret", source(), "if it is Avro or Protobuf"),
+            ("\u{8}\u{1}\u{12}\u{6}secret", source(), "if it is Avro, name its schema"),
         ] {
             let detail = try #require(fault(text, decoder(source)), "\(text)").detail
             #expect(detail.contains(expected) && !detail.contains("secret"), "\(detail)")

@@ -11,6 +11,15 @@ extension KafkaHandle {
         try self.init(.producer, properties, KafkaCallbacks(logger: logger))
     }
 
+    /// The same, with ends that include open transactions. Only consumers have that setting.
+    convenience init(askingUncommitted connection: KafkaConnection, logger: Logger) throws(KafkaError) {
+        var owned = KafkaProperties()
+        owned.set("isolation.level", "read_uncommitted")
+        var properties = KafkaProperties()
+        try connection.render(into: &properties, owning: owned)
+        try self.init(.consumer, properties, KafkaCallbacks(logger: logger))
+    }
+
     /// The topic, or nil if it does not exist, and the number of running brokers.
     func metadata(_ name: String, timeoutMilliseconds: Int) throws(KafkaError) -> (topic: KafkaTopic?, brokers: Int) {
         guard let topic = rd_kafka_topic_new(pointer, name, nil) else {

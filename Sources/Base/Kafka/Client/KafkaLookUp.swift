@@ -15,8 +15,12 @@ public final class KafkaLookUp: Sendable {
 
     /// Works without a reachable broker. Throws `invalidConfiguration` with the name of the field.
     /// - Parameter group: the one that `commit` and `committed` concern.
-    public init(_ connection: KafkaConnection, group: String? = nil, logger: Logger) throws(KafkaError) {
+    /// - Parameter seesOpenTransactions: without it a partition ends where its first open transaction begins.
+    public init(
+        _ connection: KafkaConnection, group: String? = nil, seesOpenTransactions: Bool = false, logger: Logger
+    ) throws(KafkaError) {
         @Sendable func makeHandle() throws(KafkaError) -> KafkaHandle {
+            if seesOpenTransactions { return try KafkaHandle(askingUncommitted: connection, logger: logger) }
             guard let group else { return try KafkaHandle(asking: connection, logger: logger) }
             let properties = try KafkaConsumerConfiguration(connection: connection, groupID: group).properties()
             return try KafkaHandle(.consumer, properties, KafkaCallbacks(logger: logger))

@@ -9,6 +9,8 @@ public struct OutcomeRow: Sendable {
     public let code: String?
     public let providerReference: String?
     public let fields: [OwnFields.Field]
+    /// When it became known; nil if the record does not say.
+    public let microseconds: Int64?
 }
 
 /// Reads single records with the code that reads files: as the rows of a table whose header a `RecordMapping` gives.
@@ -94,7 +96,8 @@ public final class MappedRecords {
         }
         return OutcomeRow(
             name: name, outcome: outcome, code: try table.text(.outcomeCode, row), providerReference: providerReference,
-            fields: try own.fields(of: row, in: table, object: try table.text(.fields, row), unread: []))
+            fields: try own.fields(of: row, in: table, object: try table.text(.fields, row), unread: []),
+            microseconds: try table.time(.occurredAt, row))
     }
 
     /// The importer advises options of its command. A topic has only the keys of its mapping.

@@ -19,7 +19,7 @@ public struct RecordMapping: Sendable, Equatable {
                     .occurredAt, .timeOfDay, .timeZone, .userID, .merchantID, .merchant, .amount, .currency, .country,
                     .location, .deviceID, .ip, .channel, .kind,
                 ]
-            case .outcomes: return names + outcome
+            case .outcomes: return names + outcome + [.occurredAt, .timeZone]
             case .labels: return names + [.label, .labelledAt, .labelSource, .timeZone]
             }
         }
@@ -41,7 +41,11 @@ public struct RecordMapping: Sendable, Equatable {
         var mapping = ColumnMapping()
         if let yaml { mapping = try ColumnMapping(yaml: yaml) }
         if content == .payments { try Self.checkPayments(mapping) }
-        let roles = content.roles
+        var roles = content.roles
+        // A file that serves payments too names their time, which is not the outcome's.
+        if content == .outcomes, mapping.columns[.userID] != nil || mapping.constants[.userID] != nil {
+            roles.removeAll { $0 == .occurredAt || $0 == .timeZone }
+        }
         mapping.columns = mapping.columns.filter { roles.contains($0.key) }
         mapping.constants = mapping.constants.filter { roles.contains($0.key) }
         if content == .labels { mapping.fields = [:] }
@@ -79,6 +83,9 @@ public struct RecordMapping: Sendable, Equatable {
     public var paymentKeys: [String] {
         [ColumnRole.id, .reference, .providerReference].flatMap { options.mapping.columns[$0] ?? [] }
     }
+
+    /// Those of them that have the provider's id.
+    public var providerKeys: [String] { options.mapping.columns[.providerReference] ?? [] }
 
     public static func == (left: Self, right: Self) -> Bool { left.yaml == right.yaml && left.content == right.content }
 

@@ -17,6 +17,8 @@ struct BatchDraft {
     private(set) var records: [ProposedRecord] = []
     private(set) var firstReportTime: Int64?
     private(set) var firstPaymentTime = Int64.max
+    /// One of its payments goes before an earlier event of another partition.
+    var overtakes = false
     private var stretches: [Stretch] = []
     private var stretchOfLane: [Int?]
     private var order: [UInt16] = []

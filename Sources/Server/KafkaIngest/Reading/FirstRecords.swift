@@ -32,8 +32,12 @@ package struct FirstRecords {
             return
         }
         let delay = item.writtenMicroseconds - first.writtenMicroseconds
+        // A mere repetition changes no count, wherever it comes.
+        if record.fingerprint == first.fingerprint { item.backlog = EarliestEvents() }
         guard record.fingerprint != first.fingerprint, delay > TimeMerge.reportDelayMicroseconds else { return }
         item.time = first.time + delay
+        item.ownTime = item.time
+        if item.backlog != EarliestEvents() { item.backlog.event = item.time }
         item.isLateUpdate = true
     }
 }

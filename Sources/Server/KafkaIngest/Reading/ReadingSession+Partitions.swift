@@ -36,7 +36,9 @@ extension ReadingSession {
                 open(lane, at: stored)
                 continue
             }
-            if let taken = merge.lanes[lane].rewind(to: stored) {
+            let taken = merge.lanes[lane].rewind(to: stored)
+            countFates(of: lane)
+            if let taken {
                 reports.add(taken.map { (lane, $0) }, nowMilliseconds: monotonicMilliseconds())
             } else if let stored, stored.clusterID == merge.lanes[lane].stored.clusterID {
                 read(lane, at: stored, isKnown: true, end: merge.lanes[lane].surveyedEnd)
@@ -135,11 +137,16 @@ extension ReadingSession {
     func publish() {
         var view = ReadingView()
         view.isOutOfOrder = merge.isOutOfOrder(nowMilliseconds: monotonicMilliseconds())
+        let now = worker.decoder.clock()
         for (index, lane) in merge.lanes.enumerated() {
             var status = KafkaReaderStatus.Partition(
                 partition: lane.partition.number, state: lane.phase == .stopped ? .stopped : .opening)
             if lane.phase == .reading {
-                status.state = isLedgerAway ? .waiting : .reading
+                if lane.position >= lane.end, feeds[index].batch == nil, !lane.isUnreachable {
+                    feeds[index].atEndMicroseconds = now
+                }
+                status.alarm = feeds[index].alarm
+                status.state = status.alarm != nil ? .stopped : isLedgerAway ? .waiting : .reading
                 status.committedOffset = lane.stored.next
                 status.readOffset = lane.position
                 status.lag = max(lane.end, feeds[index].batch?.endOffset ?? 0) - lane.stored.next
@@ -147,7 +154,7 @@ extension ReadingSession {
                 status.batchesUnderWay = flights.count { $0.batch.lanes.contains(index) }
             }
             view.lanes[lane.partition] = ReadingView.Lane(
-                status: status, oldestMicroseconds: lane.items.first?.writtenMicroseconds,
+                status: status, oldestMicroseconds: lane.items.first?.unreadSinceMicroseconds,
                 waitingCount: lane.stored.waiting.count)
             view.heldBytes += lane.byteCount
             view.queuedRecords += feeds[index].batch?.records.count ?? 0

@@ -29,6 +29,10 @@ final class ReadingSession {
         var unreadWaits: ArraySlice<Int64> = []
         /// Only a later survey may open it.
         var closedAt: ContinuousClock.Instant?
+        /// When all its records had last been read.
+        var atEndMicroseconds = Int64.min
+        /// Why `batch` can't be decoded.
+        var alarm: StreamAlarm?
     }
 
     struct Flight {
@@ -42,6 +46,8 @@ final class ReadingSession {
     private static let tickMilliseconds: Int64 = 100
     /// After some 30 s of refusals all is read again: what is held may be sealed with a key that has been retired.
     private static let failureLimit = 22
+    /// The merge sees so far behind records with a wrong time, if a lane may hold four times as many.
+    private static let lookAhead = 32
 
     let worker: StreamWorker
     let consumer: KafkaConsumer
@@ -81,8 +87,11 @@ final class ReadingSession {
         laneOfPartition = Dictionary(uniqueKeysWithValues: zip(partitions, 0...))
         recordShare = max(1, configuration.heldRecords / partitions.count)
         byteShare = max(1, configuration.heldBytes / partitions.count)
+        let lookAhead = min(Self.lookAhead, recordShare / 4)
         merge = TimeMerge(
-            partitions.map { MergeLane($0, holdsPayments: configuration.hasPayments(in: $0.topic)) },
+            partitions.map {
+                MergeLane($0, holdsPayments: configuration.hasPayments(in: $0.topic), lookAhead: lookAhead)
+            },
             timeoutMilliseconds: configuration.timeouts.orderMilliseconds)
         feeds = Array(repeating: Feed(), count: partitions.count)
         reports = WaitingReports(
@@ -192,17 +201,18 @@ final class ReadingSession {
     private func answered(_ ticket: UInt64, _ outcome: BatchOutcome) {
         guard let index = flights.firstIndex(where: { $0.ticket == ticket }) else { return }
         flights[index].outcome = outcome
-        worker.state.withLock { $0.counters.count(outcome, records: flights[index].batch.group.records.count) }
         while let outcome = flights.first?.outcome {
             let batch = flights.removeFirst().batch
             if !isChainBroken { conclude(batch, outcome) }
+            count(batch, outcome)
         }
     }
 
     private func conclude(_ batch: TimeMerge.Batch, _ outcome: BatchOutcome) {
         isLedgerAway = false
         switch outcome {
-        case .committed(_, _, let settled):
+        case .committed(let receipt):
+            let settled = receipt.settledReports
             failures = 0
             batchRecords = min(2 * batchRecords, worker.configuration.batchRecords)
             let taken = zip(batch.lanes, batch.group.ranges(settling: settled)).flatMap { lane, range in
@@ -276,7 +286,14 @@ final class ReadingSession {
         switch results {
         case .success(let results):
             let endings = reports.finishAttempt(results, nowMilliseconds: monotonicMilliseconds())
-            for ending in endings { endWait(of: ending.report.record, in: ending.lane, ending.fault) }
+            for ending in endings {
+                if let fault = ending.fault {
+                    endWait(of: ending.report.record, in: ending.lane, fault)
+                } else {
+                    merge.lanes[ending.lane].endWait(
+                        at: ending.report.record.offset, ending.isRepeated ? .repeated : .stored)
+                }
+            }
             worker.warn(nil, about: .reports)
             worker.state.withLock { $0.appliedReports += endings.count { $0.fault == nil } }
         case .failure(let error):
@@ -285,8 +302,11 @@ final class ReadingSession {
         }
     }
 
-    func endWait(of record: KafkaReceivedRecord, in lane: Int, _ fault: RecordFault?) {
-        let letter = fault.map { worker.decoder.deadLetter(record, of: merge.lanes[lane].partition, $0) }
-        merge.lanes[lane].endWait(at: record.offset, letter: letter)
+    func endWait(of record: KafkaReceivedRecord, in lane: Int, _ fault: RecordFault) {
+        let partition = merge.lanes[lane].partition
+        guard let letter = letter(of: record, in: partition, fault) else {
+            return merge.lanes[lane].endWait(at: record.offset, .erased)
+        }
+        merge.lanes[lane].endWait(at: record.offset, .deadLetter, letter: letter)
     }
 }

@@ -8,7 +8,8 @@ package import Ledger
 /// miss the earlier ones in all unread partitions. So the merge always takes the earliest of the partitions' next records.
 /// It waits for a partition that has unread records at the brokers, but not for one that is at its end, so live traffic
 /// is never delayed. It gives up a partition that has stopped or delivers nothing for too long, and marks its batches as
-/// out of order until that one is back.
+/// out of order until that one is back. It also marks a batch with a payment that overtakes an earlier event, which happens
+/// when records with a wrong time hold that event up.
 ///
 /// Outcomes and labels, here called reports, have their places among a batch's payments, because counters read them too.
 /// A report that the batch can't carry or settle takes effect after it. Then nothing is taken that is over a second later,
@@ -67,11 +68,12 @@ package struct TimeMerge {
         let isOutOfOrder = isOutOfOrder(nowMilliseconds: now)
         if !lanes.contains(where: { isAwaited($0, now) }) { interleave(into: &draft, limits) }
         if !draft.records.isEmpty { paymentsHeldSinceMilliseconds = nil }
-        return draft.batch(lanes, isOutOfOrder: isOutOfOrder)
+        return draft.batch(lanes, isOutOfOrder: isOutOfOrder || draft.overtakes)
     }
 
     private mutating func interleave(into draft: inout BatchDraft, _ limits: Limits) {
         var times = lanes.map(turn)
+        var unsent = lanes.map(\.unsentEvents)
         while !draft.isFull, let index = Self.earliest(times) {
             let reportTime = min(limits.untriedReportTime ?? .max, draft.firstReportTime ?? .max)
             let item = lanes[index].next
@@ -86,9 +88,13 @@ package struct TimeMerge {
             case .report(let report) where mustFollowReport && draft.proposal(of: report) != nil: return
             default: draft.takeItem(of: &lanes[index], index)
             }
+            if item.isPayment, !draft.overtakes {
+                draft.overtakes = unsent.indices.contains { $0 != index && unsent[$0].mayPrecede(item) }
+            }
             // The next batch decides whether to wait for it.
             if lanes[index].isStarving || lanes[index].isBlind { return }
             times[index] = turn(of: lanes[index])
+            unsent[index] = lanes[index].unsentEvents
         }
     }
 

@@ -15,6 +15,16 @@ package final class TopicReport: Sendable {
         self.reading = reading
         self.record = record
     }
+
+    /// Nil if it has only the time of its record.
+    var ownTime: Int64? {
+        switch reading {
+        case .outcome(_, _, let time): time
+        case .label(let label, _):
+            label.labelledAtMicroseconds / 1_000 == record.timestampMilliseconds ? nil : label.labelledAtMicroseconds
+        case .payment, .skipped, .fault: nil
+        }
+    }
 }
 
 /// Decides when the outcomes and labels that their batch has not settled are tried, and when they are given up. Without I/O
@@ -29,6 +39,7 @@ package struct WaitingReports {
         package let report: TopicReport
         /// Nil if it has taken effect.
         package let fault: RecordFault?
+        var isRepeated = false
     }
 
     private struct Entry {
@@ -132,7 +143,9 @@ package struct WaitingReports {
         let count = postponed.count
         for (var entry, result) in zip(exchange(&attempt, with: []), results) where !entry.isVoid {
             switch result {
-            case .applied, .repeated: endings.append(Ending(lane: entry.lane, report: entry.report, fault: nil))
+            case .applied, .repeated:
+                endings.append(
+                    Ending(lane: entry.lane, report: entry.report, fault: nil, isRepeated: result == .repeated))
             case .postponed(let fault) where !entry.isLastAttempt:
                 let pause = max(now - entry.sinceMilliseconds, Self.retryMilliseconds.lowerBound)
                 entry.dueMilliseconds = now + min(pause, Self.retryMilliseconds.upperBound)

@@ -57,8 +57,12 @@ struct ConnectDecimals {
 
     /// Without zeros at the end of its decimals. Nil if it is no base64, or has more than 16 bytes.
     static func text(base64: UnsafeBufferPointer<UInt8>, scale: Int) -> String? {
-        guard -38...38 ~= scale, var number = integer(base64: base64) else { return nil }
-        var scale = scale
+        integer(base64: base64).flatMap { text($0, scale: scale) }
+    }
+
+    static func text(_ unscaled: Int128, scale: Int) -> String? {
+        guard -38...38 ~= scale else { return nil }
+        var (number, scale) = (unscaled, scale)
         while scale > 0, number.isMultiple(of: 10) {
             number /= 10
             scale -= 1

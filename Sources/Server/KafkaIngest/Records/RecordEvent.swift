@@ -7,22 +7,43 @@ import PaymentTables
 /// What a record says, before anything is encrypted. It has passed the checks of the API.
 package enum RecordEvent: Sendable, Equatable {
     case payment(SubmittedTransaction)
-    case outcome(OutcomeReport, of: NamedPayment)
+    case outcome(OutcomeReport, of: NamedPayment, at: Int64? = nil)
     case label(ProposedLabel, of: NamedPayment)
     case skipped(RecordSkip)
 }
 
 extension RecordEvent {
     /// - Parameter recordTime: for a payment or a label that has no time.
-    init(_ row: MappedRecords.Row, recordTime: Int64, now: Int64) throws(RecordFault) {
+    init(_ row: MappedRecords.Row, of source: TopicSource, recordTime: Int64, now: Int64) throws(RecordFault) {
         switch row {
         case .payment(var row, let hasTime):
             if !hasTime { row.microseconds = recordTime }
             self = .payment(try Self.payment(row, hasTime: hasTime, now: now))
-        case .outcome(let row): self = .outcome(try Self.report(row), of: try Self.named([row.name]))
+            try addPrefix(of: source)
+        case .outcome(let row):
+            let name = row.name == row.providerReference ? row.name : source.reference(row.name)
+            self = .outcome(try Self.report(row), of: try Self.named([name]), at: row.microseconds)
         case .label(let row):
-            self = .label(try Self.label(row, recordTime: recordTime, now: now), of: try Self.named(row.names))
+            // An own id may come twice, as 5001 and as 5001.0.
+            let own = [row.id, row.reference].compactMap(\.self)
+            let names = row.names.map { name in
+                own.contains { name == $0 || name.hasPrefix($0 + ".") } ? source.reference(name) : name
+            }
+            self = .label(try Self.label(row, recordTime: recordTime, now: now), of: try Self.named(names))
         }
+    }
+
+    /// For a payment.
+    mutating func addPrefix(of source: TopicSource) throws(RecordFault) {
+        guard !source.referencePrefix.isEmpty, case .payment(let submitted) = self,
+            let reference = submitted.transaction[.reference]
+        else { return }
+        var payment = submitted.transaction
+        payment[.reference] = source.reference(reference)
+        try Self.refuse(payment.validate())
+        self = .payment(
+            SubmittedTransaction(transaction: payment, id: submitted.id, isOccurrenceGiven: submitted.isOccurrenceGiven)
+        )
     }
 
     private static func payment(_ row: PaymentRow, hasTime: Bool, now: Int64) throws(RecordFault)

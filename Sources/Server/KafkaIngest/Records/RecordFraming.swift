@@ -1,3 +1,4 @@
+import Basics
 import Coordinator
 import Kafka
 
@@ -16,6 +17,22 @@ enum RecordFraming {
         }
     }
 
+    /// Shows the content of a string in its place. Debezium's outbox router writes its events so.
+    static func withoutQuotes<Result, Failure: Error>(
+        _ json: UnsafeBufferPointer<UInt8>, _ body: (UnsafeBufferPointer<UInt8>) throws(Failure) -> Result
+    ) throws(Failure) -> Result {
+        guard json.first == UInt8(ascii: "\"") else { return try body(json) }
+        var cursor = JSONCursor(json, mode: .lenient)
+        guard let text = try? cursor.string(), cursor.isAtEnd else { return try body(json) }
+        return try JSONUnescape.bytes(of: UnsafeBufferPointer(rebasing: json[text.start..<text.end]))
+            .withUnsafeBufferPointer(body)
+    }
+
+    /// Nil without a registry's header.
+    static func schemaID(of value: [UInt8]) -> Int? {
+        value.withUnsafeBufferPointer { hasHeader($0) ? $0[..<headerBytes].reduce(0) { $0 << 8 | Int($1) } : nil }
+    }
+
     /// The value without a registry's header.
     static func content(of value: UnsafeBufferPointer<UInt8>) -> UnsafeBufferPointer<UInt8> {
         hasHeader(value) ? UnsafeBufferPointer(rebasing: value[headerBytes...]) : value
@@ -29,24 +46,27 @@ enum RecordFraming {
     /// Names the format of a record that is not JSON, as far as it shows.
     static func explain(_ fault: RecordFault, of record: KafkaReceivedRecord) -> RecordFault {
         guard fault.code == .notJSON, let value = record.value else { return fault }
-        let advice = "copy the topic as JSON, with Kafka Connect's JsonConverter or ksqlDB, and read the copy"
-        if let format = format(of: value, record) {
-            return RecordFault(.binaryFormat, "the value is \(format), and only JSON is read: \(advice)")
-        }
+        if let format = format(of: value, record) { return RecordFault(.binaryFormat, "the value is \(format)") }
         guard value.prefix(64).contains(where: { $0 < UInt8(ascii: "\t") }),
             !value.prefix(6).contains(UInt8(ascii: "{"))
         else { return fault }
-        return RecordFault(.notJSON, "\(fault.detail); if it is Avro or Protobuf, \(advice)")
+        return RecordFault(.notJSON, "\(fault.detail); if it is Avro, \(avroAdvice)")
     }
 
+    static let copyAdvice = "copy the topic as JSON or Avro, with Kafka Connect or ksqlDB, and read the copy"
+    private static let avroAdvice = "name its schema under kafka.schemas"
+
+    /// With what to do about it.
     private static func format(of value: [UInt8], _ record: KafkaReceivedRecord) -> String? {
         let type = String(decoding: record.header("content-type") ?? [], as: UTF8.self)
-        if type.contains("protobuf") { return "Protobuf" }
-        if type.contains("avro") || value.starts(with: "Obj\u{1}".utf8) || value.starts(with: [0xC3, 0x01]) {
-            return "Avro"
+        if type.contains("protobuf") { return "Protobuf, which is not read: \(copyAdvice)" }
+        if value.starts(with: "Obj\u{1}".utf8) || value.starts(with: [0xC3, 0x01]) {
+            return "Avro as a file or with a fingerprint, which is not read: \(copyAdvice)"
         }
-        guard value.withUnsafeBufferPointer(hasHeader), value[headerBytes] != UInt8(ascii: "{") else { return nil }
-        return "Avro or Protobuf with the registry's schema \(value[..<headerBytes].reduce(0) { $0 << 8 | Int($1) })"
+        if type.contains("avro") { return "Avro: \(avroAdvice)" }
+        guard let id = schemaID(of: value), value[headerBytes] != UInt8(ascii: "{") else { return nil }
+        return
+            "Avro or Protobuf with the registry's schema \(id): for Avro, name a registry or that id's file under kafka.schemas"
     }
 }
 

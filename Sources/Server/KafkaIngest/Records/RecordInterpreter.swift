@@ -38,8 +38,10 @@ package final class RecordInterpreter: Sendable {
         do {
             return try RecordFraming.withJSON(in: value) { json throws(RecordFault) in
                 guard isMapped else { return try payment(json, recordTime: time, now: now) }
-                return try readers.withLock { readers throws(RecordFault) in
-                    try event(of: record, json, readers[topic] ?? [], recordTime: time, now: now)
+                return try RecordFraming.withoutQuotes(json) { json throws(RecordFault) in
+                    try readers.withLock { readers throws(RecordFault) in
+                        try event(of: record, json, readers[topic] ?? [], recordTime: time, now: now)
+                    }
                 }
             }
         } catch {
@@ -49,20 +51,56 @@ package final class RecordInterpreter: Sendable {
 
     /// Nil if the record does not get as far as a source's root.
     package func match(_ record: KafkaReceivedRecord, in topic: String) -> Match? {
+        withReader(of: record, in: topic) { reader in
+            Match(
+                source: reader.source, keys: reader.presentKeys(of: record), customer: reader.customer(of: record),
+                paymentNames: reader.paymentNames(of: record))
+        }
+    }
+
+    /// What a source reads of the record. Nil likewise.
+    func excerpt(of record: KafkaReceivedRecord, in topic: String) -> KafkaReceivedRecord? {
+        withReader(of: record, in: topic) { $0.excerpt(of: record) }
+    }
+
+    private func withReader<Result: Sendable>(
+        of record: KafkaReceivedRecord, in topic: String, _ body: (SourceReader) -> Result
+    ) -> Result? {
         guard let value = record.value else { return nil }
         return RecordFraming.withJSON(in: value) { json in
-            readers.withLock { readers in
-                guard let reader = try? readers[topic]?.first(where: { try $0.matches(record, json) }) else {
-                    return nil
-                }
-                return try? reader.withRoot(record, json) { _ in
-                    Match(
-                        source: reader.source, keys: reader.presentKeys(of: record),
-                        customer: reader.customer(of: record),
-                        paymentNames: reader.ids(at: reader.source.mapping?.paymentKeys ?? [], of: record))
+            RecordFraming.withoutQuotes(json) { json in
+                readers.withLock { readers in
+                    guard let reader = try? Self.reader(of: record, json, among: readers[topic] ?? []) else {
+                        return nil
+                    }
+                    return try? reader.withRoot(record, json) { _ in body(reader) }
                 }
             }
         }
+    }
+
+    /// The first one whose filter matches. Nil if the record's values rule all of them out.
+    private static func reader(
+        of record: KafkaReceivedRecord, _ json: UnsafeBufferPointer<UInt8>, among readers: [SourceReader]
+    ) throws(RecordFault) -> SourceReader? {
+        var undecided: [(source: TopicSource, key: String, hasOthers: Bool)] = []
+        for reader in readers {
+            switch try reader.fit(record, json) {
+            case .matches: return reader
+            case .lacks(let key, let hasOthers): undecided.append((reader.source, key, hasOthers))
+            case .ruledOut: break
+            }
+        }
+        for (source, key, hasOthers) in undecided {
+            // Events of several forms may share a topic. A filter with other keys then shows that this is of another.
+            let isOfOtherForm = readers.contains { other in
+                !undecided.contains { $0.source == other.source }
+                    && Set(source.filter.keys).isDisjoint(with: other.source.filter.keys)
+            }
+            guard hasOthers || !isOfOtherForm else { continue }
+            throw RecordFault(.invalidFields, "the record lacks the key \(key), which a filter of its topic asks about")
+        }
+        return nil
     }
 
     private func event(
@@ -70,16 +108,17 @@ package final class RecordInterpreter: Sendable {
         recordTime: Int64,
         now: Int64
     ) throws(RecordFault) -> RecordEvent {
-        for reader in readers {
-            guard try reader.matches(record, json) else { continue }
-            let event = try reader.withRoot(record, json) { object throws(RecordFault) -> RecordEvent in
-                guard reader.hasMapping else { return try payment(object, recordTime: recordTime, now: now) }
-                guard let row = try reader.row(of: record) else { return .skipped(.filter) }
-                return try RecordEvent(row, recordTime: recordTime, now: now)
+        guard let reader = try Self.reader(of: record, json, among: readers) else { return .skipped(.filter) }
+        let event = try reader.withRoot(record, json) { object throws(RecordFault) -> RecordEvent in
+            guard reader.hasMapping else {
+                var event = try payment(object, recordTime: recordTime, now: now)
+                try event.addPrefix(of: reader.source)
+                return event
             }
-            return event ?? .skipped(.tombstone)
+            guard let row = try reader.row(of: record) else { return .skipped(.filter) }
+            return try RecordEvent(row, of: reader.source, recordTime: recordTime, now: now)
         }
-        return .skipped(.filter)
+        return event ?? .skipped(.tombstone)
     }
 
     /// In the form of the API.

@@ -4,8 +4,8 @@ public import Ledger
 public enum RecordReading: Sendable, Equatable {
     /// It may repeat a stored payment and add its outcome: see `Resending`.
     case payment(DecodedRecord)
-    /// The report's `id` is zero until the reader has found the payment.
-    case outcome(OutcomeReport, of: NamedPayment)
+    /// The report's `id` is zero until the reader has found the payment. The time is the outcome's own, if it has one.
+    case outcome(OutcomeReport, of: NamedPayment, at: Int64? = nil)
     /// The label's `id` is zero likewise. Its number is the same at every reading.
     case label(ProposedLabel, of: NamedPayment)
     /// The reader counts these.
@@ -23,7 +23,7 @@ public enum NamedPayment: Sendable, Hashable {
 
 /// Why a record is left out on purpose. The spelling is that of reports and metrics.
 public enum RecordSkip: String, Sendable, CaseIterable {
-    /// No filter of its topic matches, the mapping gives one of its values the meaning `skip`, or it was erased.
+    /// No filter of its topic lets its values pass, or the mapping gives one of them the meaning `skip`.
     case filter
     /// It has no value, or says that a row was deleted.
     case tombstone

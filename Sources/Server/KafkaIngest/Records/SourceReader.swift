@@ -9,48 +9,23 @@ import Tables
 /// A first pass over the value finds the root and the keys of the filter. A second one, over the root alone, finds the keys
 /// of the mapping, whose values become the cells of a `MappedRecords`. Without a root the first pass finds them all.
 final class SourceReader: @unchecked Sendable {
-    private enum Place {
-        /// `$key` and `$header.NAME`.
-        case key
-        case header(String)
-        /// Slots of the two pickers. `$.` makes a mapping's key count from the top.
-        case top(Int)
-        case root(Int)
-
-        var isInValue: Bool {
-            switch self {
-            case .key, .header: false
-            case .top, .root: true
-            }
-        }
-    }
-
-    private struct Condition {
-        let place: Place
-        let values: [[UInt8]]
-
-        func allows(_ text: UnsafeBufferPointer<UInt8>) -> Bool {
-            values.contains { $0.last == UInt8(ascii: "*") ? text.starts(with: $0.dropLast()) : text.elementsEqual($0) }
-        }
-    }
-
     let source: TopicSource
     private let table: MappedRecords?
     private let keys: [String]
     /// By column: the key counted from the top, and the scale that the settings give it.
     private let fullKeys: [String]
     private let givenScales: [Int?]
-    private var columns: [Place] = []
-    private var conditions: [Condition] = []
-    private var top = JSONPicker()
+    private var columns: [RecordPlace] = []
+    private let filter: TopicFilter
+    private var top: JSONPicker
     private var root = JSONPicker()
     private var decimals = ConnectDecimals()
     private var rootSlot: Int?
     private var schemaSlot = 0
     /// Debezium's flattened records mark a deleted row there.
-    private var deleted = Place.key
+    private var deleted = RecordPlace.key
     /// Without a mapping a record has the form of the API, and its customer there.
-    private var userID: Place?
+    private var userID: RecordPlace?
 
     init(_ source: TopicSource) {
         self.source = source
@@ -59,38 +34,31 @@ final class SourceReader: @unchecked Sendable {
         let prefix = source.root.map { $0 + "." } ?? ""
         fullKeys = keys.map { $0.hasPrefix("$.") ? String($0.dropFirst(2)) : prefix + $0 }
         givenScales = keys.map { source.decimals[$0] }
+        var picker = JSONPicker()
+        filter = TopicFilter(source.filter, &picker)
+        top = picker
         rootSlot = source.root.map { top.add($0) }
         schemaSlot = top.add("schema")
         deleted = place(of: "__deleted", inRoot: source.root != nil)
         if table == nil { userID = place(of: "user_id", inRoot: source.root != nil) }
         columns = keys.map { place(of: $0, inRoot: source.root != nil) }
-        conditions = source.filter.map { key, values in
-            Condition(place: place(of: key, inRoot: false), values: values.map { Array($0.utf8) })
-        }
     }
 
     var hasMapping: Bool { table != nil }
 
-    private func place(of key: String, inRoot: Bool) -> Place {
-        if key == "$key" { return .key }
-        if key.hasPrefix("$header.") { return .header(String(key.trimmingPrefix("$header."))) }
-        if key.hasPrefix("$.") { return .top(top.add(String(key.dropFirst(2)))) }
-        return inRoot ? .root(root.add(key)) : .top(top.add(key))
+    private func place(of key: String, inRoot: Bool) -> RecordPlace {
+        inRoot && RecordPlace.isBelowRoot(key) ? .root(root.add(key)) : RecordPlace(key, top: &top)
     }
 
-    /// Whether the filter lets the record through. If so, `withRoot` may follow.
-    func matches(_ record: KafkaReceivedRecord, _ json: UnsafeBufferPointer<UInt8>) throws(RecordFault) -> Bool {
-        func holds(_ condition: Condition) -> Bool {
-            withValue(at: condition.place, record) { $0.withContent(condition.allows) } ?? false
-        }
-        // Events that a header leaves out need not be JSON.
-        guard conditions.allSatisfy({ $0.place.isInValue || holds($0) }) else { return false }
+    /// If the filter matches, `withRoot` may follow.
+    func fit(_ record: KafkaReceivedRecord, _ json: UnsafeBufferPointer<UInt8>) throws(RecordFault) -> TopicFilter.Fit {
+        guard !filter.rulesOutUnread(record) else { return .ruledOut }
         do {
             try top.read(json)
         } catch {
             throw RecordFault(.notJSON, "not JSON at byte \(error.offset): \(error.reason)")
         }
-        return conditions.allSatisfy { !$0.place.isInValue || holds($0) }
+        return filter.fit(record, top)
     }
 
     /// Calls `body` with the event's object. Only there may the methods below be called. Nil for a deleted row.
@@ -139,8 +107,15 @@ final class SourceReader: @unchecked Sendable {
         return text.flatMap { $0.isEmpty ? nil : $0 }
     }
 
-    /// The ids that these keys of the mapping have, also in a record with faults.
-    func ids(at wanted: [String], of record: KafkaReceivedRecord) -> [String] {
+    /// The id or the references of the record's payment, also in a record with faults.
+    func paymentNames(of record: KafkaReceivedRecord) -> [String] {
+        guard let mapping = source.mapping else { return [] }
+        return mapping.paymentKeys.flatMap { key in
+            ids(at: [key], of: record).map { mapping.providerKeys.contains(key) ? $0 : source.reference($0) }
+        }
+    }
+
+    private func ids(at wanted: [String], of record: KafkaReceivedRecord) -> [String] {
         let scales = (try? scales()) ?? givenScales
         return wanted.compactMap(keys.firstIndex).compactMap { column in
             let text = withValue(at: columns[column], record) { value in
@@ -153,6 +128,20 @@ final class SourceReader: @unchecked Sendable {
 
     func presentKeys(of record: KafkaReceivedRecord) -> [String] {
         zip(keys, columns).compactMap { key, place in withValue(at: place, record) { _ in key } }
+    }
+
+    /// The record with nothing but what the filter and the mapping read.
+    func excerpt(of record: KafkaReceivedRecord) -> KafkaReceivedRecord {
+        var excerpt = RecordExcerpt(of: record, root: source.root)
+        let filtered = filter.places.map { (String($0.key.trimmingPrefix("$.")), $0.place) }
+        for (path, place) in zip(fullKeys, columns) + filtered {
+            withValue(at: place, record) { excerpt.keep($0, at: place, path: path) }
+        }
+        // An id may be a decimal.
+        if (try? scales()) != givenScales, let schema = top[schemaSlot] {
+            excerpt.keep(schema, at: .top(schemaSlot), path: "schema")
+        }
+        return excerpt.record
     }
 
     // MARK: Cells
@@ -192,16 +181,14 @@ final class SourceReader: @unchecked Sendable {
 
     /// Nil if the record has nothing there.
     private func withValue<Result, Failure: Error>(
-        at place: Place, _ record: KafkaReceivedRecord, _ body: (JSONPicker.Value) throws(Failure) -> Result
+        at place: RecordPlace, _ record: KafkaReceivedRecord, _ body: (JSONPicker.Value) throws(Failure) -> Result
     ) throws(Failure) -> Result? {
-        let bytes: [UInt8]?
         switch place {
         case .top(let slot): return try top[slot].map(body)
         case .root(let slot): return try root[slot].map(body)
-        case .key: bytes = record.key
-        case .header(let name): bytes = record.header(name)
+        case .key, .header: break
         }
-        return try bytes?.withUnsafeBufferPointer { bytes throws(Failure) in
+        return try place.bytes(in: record)?.withUnsafeBufferPointer { bytes throws(Failure) in
             try body(JSONPicker.Value(kind: .string, bytes: bytes))
         }
     }

@@ -1,3 +1,4 @@
+import Ledger
 public import PaymentTables
 public import Tables
 
@@ -16,6 +17,8 @@ public struct TopicSource: Sendable, Equatable {
     public var filter: [String: [String]] = [:]
     /// The scales of the mapping's keys that hold Kafka Connect's decimals, for records without a schema.
     public var decimals: [String: Int] = [:]
+    /// Goes before each reference, so that tables with the same ids stay apart.
+    public var referencePrefix = ""
 
     public var holds: Content { mapping?.content ?? .payments }
 
@@ -28,6 +31,11 @@ public struct TopicSource: Sendable, Equatable {
     public init(name: String, holds: Content, mapping: String? = nil) throws(TableError) {
         self.name = name
         self.mapping = holds == .payments && mapping == nil ? nil : try RecordMapping(yaml: mapping, for: holds)
+    }
+
+    /// An id of the cluster stays as it is.
+    func reference(_ text: String) -> String {
+        referencePrefix.isEmpty || TransactionID(text) != nil ? text : referencePrefix + text
     }
 }
 

@@ -46,7 +46,7 @@ final class NodeStreams: Service {
         await stopped
     }
 
-    var problems: [ClusterStatus.Problem] { worker.report.backlog?.problem.map { [$0] } ?? [] }
+    var problems: [ClusterStatus.Problem] { [worker.report.backlog?.problem].compactMap(\.self) + worker.topicProblems }
 
     /// Updates the gauges.
     func publishMetrics() {
@@ -59,8 +59,12 @@ final class NodeStreams: Service {
 
 extension NodeBackend {
     func pipeline() async throws(BackendError) -> PipelineStatus {
-        PipelineStatus(
-            reader: streams?.worker.report, producer: streams?.producer?.report,
+        var reader = streams?.worker.report
+        let warnings =
+            (reader?.warnings ?? []) + ((streams?.worker.topicProblems ?? []) + sending.problems).map(\.detail)
+        if !warnings.isEmpty { reader?.warnings = warnings }
+        return PipelineStatus(
+            reader: reader, producer: streams?.producer?.report,
             offsets: try await coordinator.kafka.streamOffsets(consistency: .local),
             channels: try await coordinator.deliveries.channels(failures: 100))
     }

@@ -127,6 +127,9 @@ public struct StreamReceipt: Sendable, Equatable {
     public let deadLetters: Int
     /// The indexes of the group's reports that need not wait: see `Admission+Reports`.
     public var settledReports: [UInt32] = []
+    /// How many of `duplicates` are of an erased customer, and how many settled reports were no news. From version 0.5 on.
+    public var erased = 0
+    public var repeatedReports = 0
 
     public init(nextOffset: Int64, accepted: Int, duplicates: Int, deadLetters: Int) {
         self.nextOffset = nextOffset

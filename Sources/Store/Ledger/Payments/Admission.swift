@@ -26,7 +26,7 @@ struct Admission {
     private(set) var outOfOrder: [Range<Int>] = []
 
     private enum RecordFate: Equatable {
-        case new, dropped, idReused, referenceReused
+        case new, dropped, erased, idReused, referenceReused
         case duplicateOf(TransactionID)
 
         var isReuse: Bool { self == .idReused || self == .referenceReused }
@@ -126,7 +126,7 @@ struct Admission {
         fates.reserveCapacity(group.records.count)
         var reused = 0
         for (record, (origin, offset)) in zip(group.records, group.places) {
-            let fate = offset < erased[origin][record.userKey] ?? 0 ? .dropped : admit(record, state)
+            let fate = offset < erased[origin][record.userKey] ?? 0 ? .erased : admit(record, state)
             fates.append(fate)
             guard fate.isReuse else { continue }
             let held = fate == .idReused ? "\(record.id)" : "its reference"
@@ -144,10 +144,11 @@ struct Admission {
         }
         let positions = try append(group, fates, at: position)
         if group.isOutOfOrder { outOfOrder.append(positions) }
-        let receipt = StreamReceipt(
+        var receipt = StreamReceipt(
             nextOffset: origins[0].range.nextOffset, accepted: positions.count,
             duplicates: fates.count - positions.count - reused,
             deadLetters: origins.reduce(0) { $0 + $1.deadLetters.count })
+        if state.clusterVersion >= .v0_5 { receipt.erased = fates.count { $0 == .erased } }
         let reports = try admitReports(
             of: group, at: position, from: positions.lowerBound, fates.lazy.map { $0 == .new }, state)
         return .streamed(group, origins, receipt, reports, positions: positions)
@@ -259,6 +260,7 @@ struct Admission {
             case .reported(let admitted, _): return .reported(admitted.answers)
             case .streamed(_, _, var receipt, let admitted, _):
                 receipt.settledReports = settled(among: admitted, decided)
+                receipt.repeatedReports = receipt.settledReports.count { admitted.repeated.contains(Int($0)) }
                 return .streamed(receipt)
             case .admitted(let fates, _, let positions):
                 var decisions = judged[positions]
@@ -267,7 +269,7 @@ struct Admission {
                         switch fate {
                         case .new: .accepted(decisions.removeFirst().decision)
                         case .duplicateOf(let id): .duplicateOf(id)
-                        case .dropped, .idReused, .referenceReused: .duplicate
+                        case .dropped, .erased, .idReused, .referenceReused: .duplicate
                         }
                     })
             }

@@ -244,7 +244,7 @@ extension GroupOutcome: ByteCodable {
         case streamed = 4
         case streamRefused = 5
         case referenceReused = 6
-        case streamedWithReports = 7
+        case streamedWithDetails = 7
         case reported = 8
     }
 
@@ -266,9 +266,12 @@ extension GroupOutcome: ByteCodable {
             writer.writeArray(ids)
         case .referenceReused(let ids): writer.put(Tag.referenceReused, ids)
         case .streamed(let receipt):
-            writer.put(receipt.settledReports.isEmpty ? Tag.streamed : Tag.streamedWithReports)
+            let hasDetails = !receipt.settledReports.isEmpty || receipt.erased > 0
+            writer.put(hasDetails ? Tag.streamedWithDetails : Tag.streamed)
             receipt.encode(into: &writer)
-            if !receipt.settledReports.isEmpty { writer.writeArray(receipt.settledReports) }
+            if hasDetails {
+                writer.put(receipt.settledReports, UInt32(receipt.erased), UInt32(receipt.repeatedReports))
+            }
         case .reported(let answers):
             writer.put(Tag.reported, answers)
         case .streamRefused(let refusal):
@@ -287,9 +290,11 @@ extension GroupOutcome: ByteCodable {
         case .idReused: self = .idReused(try reader.readArray())
         case .referenceReused: self = .referenceReused(try reader.readArray())
         case .streamed: self = .streamed(try StreamReceipt(from: &reader))
-        case .streamedWithReports:
+        case .streamedWithDetails:
             var receipt = try StreamReceipt(from: &reader)
             receipt.settledReports = try reader.readArray()
+            receipt.erased = Int(try reader.read(UInt32.self))
+            receipt.repeatedReports = Int(try reader.read(UInt32.self))
             self = .streamed(receipt)
         case .reported: self = .reported(try reader.readArray())
         case .streamRefused: self = .streamRefused(try StreamRefusal(from: &reader))

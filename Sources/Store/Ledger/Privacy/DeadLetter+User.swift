@@ -36,8 +36,8 @@ extension DeadLetter {
     }
 
     /// The keyed hashes of all ids that may be its user's.
-    private func users(
-        in partition: StreamPartition, _ sealer: Sealer, _ blindIndex: BlindIndex, readsUTF16: Bool
+    func users(
+        in partition: StreamPartition, _ sealer: Sealer, _ blindIndex: BlindIndex, readsUTF16: Bool = true
     ) -> [UInt64] {
         if let transactionID {
             let plain = try? sealer.open(content, associatedData: transactionID.withBigEndianBytes(Array.init))

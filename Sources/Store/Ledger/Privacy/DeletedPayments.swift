@@ -1,7 +1,8 @@
 import Detection
+package import Security
 
-/// Says which payments an erasure or retention has deleted, or would have. A team's own topic brings a payment again with
-/// every change of its row, and that must not store it again.
+/// Says which payments an erasure or retention has deleted, or would have. A topic brings a payment again with every
+/// change of its row, with a mirror's copy and after a reset, and that must not store it again.
 public struct DeletedPayments: Sendable {
     /// When each customer was last erased, by the user key.
     private var erasureTimes: [UInt64: Int64] = [:]
@@ -25,10 +26,25 @@ public struct DeletedPayments: Sendable {
 
     public func contains(paymentOf userKey: UInt64, references: ReferenceKeys = ReferenceKeys(), at time: Int64) -> Bool
     {
-        func isErased(_ key: UInt64) -> Bool { erasureTimes[key].map { time <= $0 } ?? false }
-        if isErased(userKey) || references.contains(where: { isErased($0.guestKey) }) { return true }
+        if isErased(userKey, since: time) || references.contains(where: { isErased($0.guestKey, since: time) }) {
+            return true
+        }
         return time < cutoffMicroseconds && !heldUsers.contains(userKey)
     }
+
+    /// Whether an erasure would have deleted the letter, had it been made when its record was written.
+    package func contains(
+        _ letter: DeadLetter, in partition: StreamPartition, writtenAt time: Int64, _ sealer: Sealer,
+        _ blindIndex: BlindIndex
+    ) -> Bool {
+        guard !erasureTimes.isEmpty else { return false }
+        let guests = letter.paymentNames(in: partition, sealer).map {
+            IdempotencyKey(reference: $0, blindIndex).guestKey
+        }
+        return (letter.users(in: partition, sealer, blindIndex) + guests).contains { isErased($0, since: time) }
+    }
+
+    private func isErased(_ key: UInt64, since time: Int64) -> Bool { erasureTimes[key].map { time <= $0 } ?? false }
 }
 
 extension IdempotencyKey {

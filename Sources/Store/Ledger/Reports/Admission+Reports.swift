@@ -11,6 +11,8 @@ extension Admission {
     struct AdmittedReports {
         /// The reports that have taken effect, by their indexes in the group.
         var effective: [(index: Int, content: ProposedReport.Content)] = []
+        /// The indexes of those that were no news.
+        var repeated: Set<Int> = []
         var answers: [ReportAnswer] = []
         /// What is new of them, in the entry's `reports`.
         var positions = 0..<0
@@ -30,8 +32,10 @@ extension Admission {
             guard let id = report.payment(by: { draft.knownKey($0, in: state) }) else { continue }
             let content = report.content.about(id)
             do throws(LedgerError) {
+                let earlierNews = news.count
                 let answer = try admit(content, after: places[report.after], at: position, state, to: &news)
                 admitted.answers.append(answer)
+                if news.count == earlierNews { admitted.repeated.insert(index) }
                 if answer.hasTakenEffect { admitted.effective.append((index, content)) }
             } catch {
                 // A body that can't be opened must not stop a stream.

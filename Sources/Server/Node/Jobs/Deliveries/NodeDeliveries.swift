@@ -1,3 +1,4 @@
+import API
 import Basics
 import Coordinator
 import Deliveries
@@ -48,6 +49,9 @@ final class NodeDeliveries: Service, NodePart {
         forwarder = TopicForwarder(coordinator: coordinator, publisher: publisher, kafka: kafka, logger: logger)
     }
 
+    /// Of the topics that the leader writes to.
+    var problems: [ClusterStatus.Problem] { coordinator.sequencer.notices.term == nil ? [] : publisher?.problems ?? [] }
+
     func run() async {
         await cancelWhenGracefulShutdown { [self] in
             await withTaskGroup(of: Void.self) { group in
@@ -77,6 +81,7 @@ final class NodeDeliveries: Service, NodePart {
         for await isLeading in coordinator.deliveries.leadershipChanges() {
             deliverer.setLeading(isLeading)
             forwarding?.cancel()
+            publisher?.forgetWaits()
             forwarding = isLeading ? Task { if let forwarder { await forwarder.run() } } : nil
         }
         forwarding?.cancel()

@@ -49,7 +49,7 @@ struct DeadLetterReplay {
         let letters = page.records.filter { topic == nil || $0.partition.topic == topic }
         results = letters.map { LetterReplayAnswer.Group(firstPosition: "\($0.position)") }
         let deleted = DeletedPayments(state.privacy, since: .min, at: coordinator.clock.now)
-        for (index, letter) in letters.enumerated() { read(letter, at: index, state, deleted) }
+        for (index, letter) in letters.enumerated() { try await read(letter, at: index, state, deleted) }
         if !isDryRun {
             try await submitPayments()
             try await submitReports()
@@ -74,7 +74,7 @@ struct DeadLetterReplay {
 
     private mutating func read(
         _ letter: DeadLetterView, at index: Int, _ state: ControlState, _ deleted: DeletedPayments
-    ) {
+    ) async throws(BackendError) {
         guard case .raw(let content) = letter.content else {
             return fail(index, letter.letter.reason, "it contradicts a stored payment, and its record was not kept")
         }
@@ -90,9 +90,16 @@ struct DeadLetterReplay {
             offset: letter.letter.offset, timestampMilliseconds: timestamp, key: content.key, value: content.value,
             headers: content.headers.map { KafkaHeader(name: $0.name, value: $0.value) })
         let partition = KafkaPartition(topic: letter.partition.topic, number: letter.partition.number)
+        let converter: RecordConverter
+        do {
+            converter = try await kafka.schemas.loadConverter(for: [record], of: partition.topic)
+        } catch {
+            throw .unavailable(reason: error.description, retryAfterSeconds: 5)
+        }
         do {
             switch try decoder.reread(
-                record, of: partition, clusterID: state.streams[letter.partition]?.clusterID ?? "")
+                try converter.converted(record), of: partition,
+                clusterID: state.streams[letter.partition]?.clusterID ?? "")
             {
             case .payment(let payment):
                 let created = letter.createdAtMicroseconds
@@ -106,7 +113,7 @@ struct DeadLetterReplay {
                 } else {
                     payments.append((index, payment))
                 }
-            case .outcome(let report, let name): reports.append((index, .outcome(report, of: name)))
+            case .outcome(let report, let name, _): reports.append((index, .outcome(report, of: name)))
             case .label(let label, let name): reports.append((index, .label(label, of: name)))
             case .skipped: results[index].status = .skipped
             }

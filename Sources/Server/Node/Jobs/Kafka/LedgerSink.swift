@@ -28,7 +28,7 @@ struct LedgerSink: StreamSink {
     func proposal(of report: RecordReading) -> ProposedReport? {
         guard coordinator.known(\.clusterVersion) >= .v0_5 else { return nil }
         switch report {
-        case .outcome(let outcome, let payment):
+        case .outcome(let outcome, let payment, _):
             return proposal(.outcome(coordinator.prepared(outcome)), about: payment)
         case .label(let label, let payment): return proposal(.label(label), about: payment)
         case .payment, .skipped, .fault: return nil
@@ -74,10 +74,7 @@ struct LedgerSink: StreamSink {
 
     private static func outcome(_ result: Result<StreamOutcome, BackendError>) -> BatchOutcome {
         switch result {
-        case .success(.taken(let receipt, _)):
-            return .committed(
-                duplicates: receipt.duplicates, deadLetters: receipt.deadLetters, settledReports: receipt.settledReports
-            )
+        case .success(.taken(let receipt, _)): return .committed(receipt)
         case .success(.refused(let refusal)):
             switch refusal {
             case .offsetConflict, .streamChanged: return .conflict

@@ -18,7 +18,7 @@ struct TopicReporter {
         var labels: [(index: Int, value: ProposedLabel)] = []
         for (index, reading) in reports.enumerated() {
             guard let id = found[index] else { continue }
-            if case .outcome(var outcome, _) = reading {
+            if case .outcome(var outcome, _, _) = reading {
                 outcome.id = id
                 outcomes.append((index, outcome))
             } else if case .label(var label, _) = reading {
@@ -71,7 +71,7 @@ struct TopicReporter {
     private func payments(namedIn reports: [RecordReading]) async throws(BackendError) -> [TransactionID?] {
         let names = reports.map { reading -> NamedPayment in
             switch reading {
-            case .outcome(_, let name), .label(_, let name): name
+            case .outcome(_, let name, _), .label(_, let name): name
             case .payment, .skipped, .fault: preconditionFailure("only outcomes and labels are reports")
             }
         }

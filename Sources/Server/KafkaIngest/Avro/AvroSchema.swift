@@ -1,0 +1,75 @@
+import CAvro
+import Foundation
+
+/// A writer's schema, which turns its values into JSON. A mapping reads keys by name, so no reader's schema is needed.
+public final class AvroSchema: @unchecked Sendable {
+    public struct Unusable: Error, CustomStringConvertible {
+        public let description: String
+    }
+
+    /// Of a schema's text, and of a value.
+    static let maximumBytes = 1 << 20
+    /// libavro has one allocator and one error message for all threads.
+    private static let library = NSLock()
+
+    private let parsed: avro_schema_t
+    private let valueClass: UnsafeMutablePointer<avro_value_iface_t>
+    private let types: AvroTypes
+
+    /// - Parameter references: schemas whose named types it uses, each after those that it uses itself.
+    public init(_ text: String, references: [String] = []) throws(Unusable) {
+        let texts = references + [text]
+        guard texts.reduce(0, { $0 + $1.utf8.count }) <= Self.maximumBytes else {
+            throw Unusable(description: "it has more than \(Self.maximumBytes) bytes")
+        }
+        // The library reads one schema at a time, so all become the fields of one. A value is read into the last.
+        let fields = texts.enumerated().map { #"{"name":"part\#($0)","type":\#($1)}"# }.joined(separator: ",")
+        let whole = #"{"type":"record","name":"RedoubtParts","fields":[\#(fields)]}"#
+        guard let json = try? JSONSerialization.jsonObject(with: Data(whole.utf8)) else {
+            throw Unusable(description: "it is not JSON")
+        }
+        Self.library.lock()
+        defer { Self.library.unlock() }
+        var schema: avro_schema_t?
+        guard avro_schema_from_json_length(whole, whole.utf8.count, &schema) == 0, let schema else {
+            throw Unusable(description: String(cString: avro_strerror()))
+        }
+        guard let made = avro_generic_class_from_schema(schema) else {
+            avro_schema_decref(schema)
+            throw Unusable(description: String(cString: avro_strerror()))
+        }
+        parsed = schema
+        valueClass = made
+        types = AvroTypes(lastFieldOf: schema, json)
+    }
+
+    deinit {
+        Self.library.withLock {
+            redoubt_avro_release_class(valueClass)
+            avro_schema_decref(parsed)
+        }
+    }
+
+    package func json(of bytes: UnsafeBufferPointer<UInt8>) throws(RecordFault) -> [UInt8] {
+        guard bytes.count <= Self.maximumBytes else {
+            throw RecordFault(.tooLarge, "an Avro value may have \(Self.maximumBytes) bytes")
+        }
+        Self.library.lock()
+        defer { Self.library.unlock() }
+        var value = avro_value_t()
+        switch redoubt_avro_read(valueClass, bytes.baseAddress, bytes.count, &value) {
+        case REDOUBT_AVRO_READ:
+            var json = AvroJSON(types, capacity: 4 * bytes.count + 64)
+            try json.write(value, types.root, depth: 0)
+            return json.bytes
+        case REDOUBT_AVRO_TOO_DEEP: throw AvroJSON.tooDeep
+        case REDOUBT_AVRO_TOO_LARGE: throw Self.misfit("its lengths and counts need more than 16 MiB")
+        case REDOUBT_AVRO_BYTES_LEFT: throw Self.misfit("bytes are left over")
+        default: throw Self.misfit(String(cString: avro_strerror()))
+        }
+    }
+
+    static func misfit(_ reason: String) -> RecordFault {
+        RecordFault(.binaryFormat, "the value does not fit its Avro schema: \(reason)")
+    }
+}
