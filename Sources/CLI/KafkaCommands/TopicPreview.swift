@@ -27,8 +27,6 @@ struct TopicPreview: CommandResult {
     }
 
     private static let shownCharacters = 600
-    /// Longer ids are taken to be random.
-    private static let uniqueLength = 16
     private static let missingTimeWarning =
         "payments have no occurred_at, so an update of one that was erased or has expired would be stored as a new "
         + "payment; map the time of the order"
@@ -44,7 +42,7 @@ struct TopicPreview: CommandResult {
         let interpreter = RecordInterpreter(sources)
         var hasOrderWithoutTime = false
         var matches: [RecordInterpreter.Match] = []
-        var sourcesWithShortIDs: [TopicSource] = []
+        var collisions = IDCollisions(among: allSources)
         self.topic = topic
         records = newest.map { partition, original in
             var received = original
@@ -59,12 +57,8 @@ struct TopicPreview: CommandResult {
                 if case .payment(let payment) = event, !payment.isOccurrenceGiven, record.values["reference"] != nil {
                     hasOrderWithoutTime = true
                 }
-                let source = match?.source ?? TopicSource(name: topic)
-                if record.reading == .payment, let reference = record.values["reference"],
-                    reference.count - source.referencePrefix.count < Self.uniqueLength,
-                    !sourcesWithShortIDs.contains(source)
-                {
-                    sourcesWithShortIDs.append(source)
+                if case .payment(let payment) = event {
+                    collisions.add(payment.transaction, of: match?.source ?? TopicSource(name: topic))
                 }
             } catch {
                 record.reading = .deadLetter
@@ -80,34 +74,9 @@ struct TopicPreview: CommandResult {
                 "none of these \(source.holds.rawValue) has the key \($0), which the mapping names"
             }
         }
-        let prefixWarnings =
-            sourcesWithShortIDs.compactMap { Self.collision(of: $0, among: allSources) }
-            + sources.compactMap { Self.strayPrefix(of: $0, among: allSources) }
         warnings =
-            unusedSettings + prefixWarnings + (hasOrderWithoutTime && !sources.isEmpty ? [Self.missingTimeWarning] : [])
-    }
-
-    /// Entries of one topic with one mapping read the same table.
-    private static func collision(of source: TopicSource, among all: [TopicSource]) -> String? {
-        let other = all.first {
-            $0.holds == .payments && $0.referencePrefix == source.referencePrefix
-                && ($0.name != source.name || $0.mapping != source.mapping)
-        }
-        return other.map {
-            "these payments have short ids, which those of another entry for \($0.name) may have too; if the two count "
-                + "on their own, give one of them a reference_prefix, and the same one to its outcomes and labels"
-        }
-    }
-
-    private static func strayPrefix(of source: TopicSource, among all: [TopicSource]) -> String? {
-        let payments = all.filter { $0.holds == .payments }
-        let ofTopic = payments.filter { $0.name == source.name }
-        let prefixes = (ofTopic.isEmpty ? payments : ofTopic).map(\.referencePrefix)
-        guard source.holds != .payments, !prefixes.isEmpty, !prefixes.contains(source.referencePrefix) else {
-            return nil
-        }
-        return
-            "the entry for \(source.holds.rawValue) has another reference_prefix than the payments, so it may name others"
+            unusedSettings + collisions.warnings(about: sources)
+            + (hasOrderWithoutTime && !sources.isEmpty ? [Self.missingTimeWarning] : [])
     }
 
     var isFailure: Bool { records.contains { $0.reading == .deadLetter } }

@@ -253,7 +253,7 @@ extension RuleProgram {
         }
         guard let modelCounters else { return (context, nil) }
         if counts.isOutOfOrder {
-            let text = "judged out of order: earlier events may be in a partition of Kafka that can't be read"
+            let text = "judged out of order: earlier events may be in a partition of Kafka and not be read yet"
             return (context, Reason(code: "no_exact_count", text: text, points: 0))
         }
         let inexact = counts.inexact.filter { read >> $0 & 1 == 1 || modelCounters.contains($0) }

@@ -145,6 +145,7 @@ extension KafkaBacklog {
         }
         if outOfOrder { detail += ", and payments are judged out of order" }
         if let cause { detail += ": \(cause)" }
-        return ClusterStatus.Problem(.kafka, detail)
+        let step = cause == nil || records == nil ? nil : "Remove that cause. `GET /pipeline` shows each partition."
+        return ClusterStatus.Problem(.kafka, detail, nextStep: step)
     }
 }

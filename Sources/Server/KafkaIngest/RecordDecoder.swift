@@ -9,7 +9,7 @@ public struct DecodedRecord: Sendable, Equatable {
     public var record: ProposedRecord
     /// The sender chose the id, so it does not show when it was first used.
     public var mayBeKnown: Bool
-    /// Its customer belongs to another shard.
+    /// The payment's customer belongs to another shard.
     var isForeign = false
 
     package init(record: ProposedRecord, mayBeKnown: Bool) {

@@ -37,7 +37,9 @@ package struct TopicWatch {
         // What came before the first event may be a snapshot.
         if events > 0 { leftOutBetweenEvents += leftOut }
         events += new
-        (leftOut, letters, leftOutSinceMilliseconds) = (0, 0, nil)
+        leftOut = 0
+        letters = 0
+        leftOutSinceMilliseconds = nil
     }
 
     mutating func add(foreignPayments count: Int, nowMilliseconds now: Int64) {

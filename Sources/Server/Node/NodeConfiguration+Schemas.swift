@@ -9,7 +9,8 @@ extension NodeConfiguration {
     {
         let topics = [topic] + sources.map(\.name)
         let catalog = try kafka.optionalSection("schemas") { section in
-            var (byID, byTopic) = ([Int: AvroSchema](), [String: AvroSchema]())
+            var byID: [Int: AvroSchema] = [:]
+            var byTopic: [String: AvroSchema] = [:]
             try section.optionalSection("files") { files in
                 for key in files.keys {
                     if topics.contains(key) {

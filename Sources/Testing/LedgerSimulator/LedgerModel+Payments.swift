@@ -178,7 +178,9 @@ extension LedgerModel {
             }
         }
         own.removeAll { isErased($0.user, at: $0.offset, of: $0.partition) }
-        var (accepted, dropped, erased) = (0, 0, 0)
+        var accepted = 0
+        var dropped = 0
+        var erased = 0
         for (record, (origin, offset)) in zip(group.records, group.places) {
             let partition = origins[origin].range.partition
             let known = fingerprint(of: record, stored)

@@ -126,6 +126,7 @@ struct LedgerModel {
         case (.change(_, let change as VersionChange, _), _):
             if change.version > version { noteChange() }
             version = max(version, change.version)
+            settings.version = version
         // A deposed leader may have missed an upgrade. The check of freshness shows that no client gets its answer.
         case (.change(_, let change, _), _)
         where type(of: change).kind.since > version:
@@ -141,7 +142,6 @@ struct LedgerModel {
         case (.change(_, let change as StreamChange, let onlyIfUnknown), _):
             if onlyIfUnknown == nil || offsets[change.partition] == nil { move(change) }
         default:
-            settings.version = version
             try settings.follow(observed)
         }
         try require(

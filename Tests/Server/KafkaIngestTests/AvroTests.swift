@@ -73,6 +73,18 @@ extension AvroSchema {
         #expect(throws: AvroSchema.Unusable.self) { try AvroSchema(#"["null","shop.Money"]"#) }
     }
 
+    @Test func `shows the name of a record that could be another`() throws {
+        func record(_ name: String, _ type: String = #""int""#) -> String {
+            #"{"type":"record","name":"\#(name)","fields":[{"name":"a","type":\#(type)}]}"#
+        }
+        let schema = try AvroSchema(record("shop.Event", "[\(record("Placed")),\(record("Refunded", record("Sum")))]"))
+        let json = try [2, 14].withUnsafeBufferPointer { try schema.json(of: $0, showsTypes: true) }
+        #expect(
+            String(decoding: json, as: UTF8.self)
+                == #"{"a":{"a":{"a":7},"$type":"shop.Refunded"},"$type":"shop.Event"}"#)
+        #expect(schema.fault([2]).hasSuffix("it ends too early"))
+    }
+
     @Test func `is refused at each limit`() throws {
         func nested(_ levels: Int) -> [UInt8] { Array(repeating: 2, count: levels - 1) + [0] }
         let chain = try AvroSchema(Self.chain)

@@ -21,7 +21,7 @@ Schema = dict[str, Any]
 NOW = datetime(2026, 3, 10, tzinfo=timezone.utc)
 # The client has a method for each route below these paths, except for those that `Client.request` is good enough for.
 PATHS = ("/transactions", "/labels", "/outcomes", "/alerts", "/cases", "/counters", "/placeholders")
-LEFT_OUT = {"POST /labels/preview", "GET /alerts/statistics", "PUT /alerts/budget"}
+LEFT_OUT = {"POST /labels/preview", "GET /alerts/statistics", "PUT /alerts/budget", "GET /transactions/{id}/allowance"}
 RENAMED = {"since": "from", "before": "to", "page_size": "limit"}
 # For each method: its route, the status that it asks for, and the field of the answer that it returns.
 METHODS = {

@@ -32,6 +32,15 @@ def settings(store):
     return json.loads(file.read_text()) if file.exists() else {}
 
 
+def corrected(part):
+    """0.4.0 counted two blocks that were found legitimate as money stopped: one of 99.99, and one of 7.25."""
+    right = {"4239.87": ("4132.63", 14), "125.49": ("25.50", 2), "7.25": ("0.00", 0)}
+    stopped = part.get("stopped")
+    if isinstance(stopped, dict) and stopped.get("amount") in right:
+        stopped["amount"], stopped["payments"] = right[stopped["amount"]]
+    return part
+
+
 def lasting(answer):
     """Without what a conversion changes."""
     if isinstance(answer, list):
@@ -108,7 +117,7 @@ class Stored(ClusterTest):
     def check_answers(self, cluster, store):
         """After a conversion the forgotten customers are back too."""
         for answers in store.glob("answers*.json"):
-            kept = json.loads(answers.read_text())
+            kept = json.loads(answers.read_text(), object_hook=corrected)
             if store != NEWEST:
                 for question in [question for question in kept if "dry_run" in question]:
                     self.check_counters(cluster, question, kept.pop(question))

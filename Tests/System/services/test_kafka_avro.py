@@ -142,6 +142,7 @@ class AvroTest(ClusterTest):
         password.write_text("old\n")
         eventually("the refusal", lambda: "answers 401" in self.alarm())
         self.assertIn("schema_registry", self.alarm())
+        self.assertIn("answers 401", str(nodes.ask("GET", "/cluster", node=nodes.leader())["problems"]))
         self.assertEqual((nodes.stored(), self.letters()), (2, []))
         registry.failure = None
         password.write_text("se:cret\n")
@@ -168,7 +169,7 @@ class AvroTest(ClusterTest):
 
         schema = nodes.home / "order.avsc"
         schema.write_text(json.dumps(envelope(FIRST), indent="\t"))
-        kafka = SOURCE | {"schemas": {"files": {"payments": str(schema)}}}
+        kafka = SOURCE | {"filter": {"$type": "shop.Envelope"}, "schemas": {"files": {"payments": str(schema)}}}
         draft = nodes.home / "draft.yaml"
         other = {"topics": [{"name": "payouts", "mapping": MAPPING}]}
         brokers = {"brokers": nodes.environment["REDOUBT_KAFKA"], "topic": "payments"}

@@ -84,7 +84,7 @@ public struct RecordMapping: Sendable, Equatable {
         [ColumnRole.id, .reference, .providerReference].flatMap { options.mapping.columns[$0] ?? [] }
     }
 
-    /// Those of them that have the provider's id.
+    /// The keys that have the provider's id.
     public var providerKeys: [String] { options.mapping.columns[.providerReference] ?? [] }
 
     public static func == (left: Self, right: Self) -> Bool { left.yaml == right.yaml && left.content == right.content }

@@ -4,6 +4,8 @@ import Foundation
 
 /// Writes a value of libavro as plain JSON: a union is its value, a decimal a number, and a time its text.
 struct AvroJSON {
+    /// The key with a record's name, which a filter may ask about.
+    static let typeKey = "$type"
     static let tooDeep = RecordFault(.tooLarge, "an Avro value may be nested \(maximumDepth) levels deep")
     private static let maximumDepth = 32
     /// A byte of Avro may stand for a long name.
@@ -13,14 +15,18 @@ struct AvroJSON {
     private static let secondsInDay: Int64 = 86_400
 
     private let types: [AvroTypes.Kind]
+    /// Empty unless records are to show their names.
+    private let names: [Int: [UInt8]]
     private(set) var bytes: [UInt8] = []
 
-    init(_ types: AvroTypes, capacity: Int) {
+    init(_ types: AvroTypes, showsTypes: Bool, capacity: Int) {
         self.types = types.all
+        names = showsTypes ? types.names : [:]
         bytes.reserveCapacity(capacity)
     }
 
-    mutating func write(_ value: avro_value_t, _ type: Int, depth: Int) throws(RecordFault) {
+    /// - Parameter mayVary: a record of another type could stand here.
+    mutating func write(_ value: avro_value_t, _ type: Int, depth: Int, mayVary: Bool = false) throws(RecordFault) {
         guard depth <= Self.maximumDepth else { throw Self.tooDeep }
         guard bytes.count <= Self.maximumBytes else {
             throw RecordFault(.tooLarge, "an Avro value may have \(Self.maximumBytes) bytes as JSON")
@@ -38,7 +44,9 @@ struct AvroJSON {
             guard symbols.indices.contains(index) else { throw AvroSchema.misfit("an enum has no such symbol") }
             bytes += symbols[index]
         case .record(let fields):
-            try writeList(count: fields.count, in: "{}") { json, index throws(RecordFault) in
+            let name = mayVary ? names[type] : nil
+            try writeList(count: fields.count + (name == nil ? 0 : 1), in: "{}") { json, index throws(RecordFault) in
+                if index == fields.count, let name { return json.bytes += "\"\(Self.typeKey)\":".utf8 + name }
                 json.bytes += fields[index].name
                 json.bytes.append(UInt8(ascii: ":"))
                 try json.write(redoubt_avro_child(value, index, nil), fields[index].type, depth: depth + 1)
@@ -58,7 +66,8 @@ struct AvroJSON {
         case .union(let branches):
             var index: Int32 = 0
             let branch = redoubt_avro_branch(value, &index)
-            try write(branch, branches[Int(index)], depth: depth)
+            let hasChoice = !names.isEmpty && branches.count { names[$0] != nil } > 1
+            try write(branch, branches[Int(index)], depth: depth, mayVary: mayVary || hasChoice)
         case .decimal(let scale): write(decimal: Self.content(of: value), scale: scale)
         case .variableDecimal:
             let scale = redoubt_avro_integer(redoubt_avro_child(value, 0, nil))

@@ -7,7 +7,7 @@ public final class AvroSchema: @unchecked Sendable {
         public let description: String
     }
 
-    /// Of a schema's text, and of a value.
+    /// The limit of a schema's text, and of a value.
     static let maximumBytes = 1 << 20
     /// libavro has one allocator and one error message for all threads.
     private static let library = NSLock()
@@ -50,7 +50,7 @@ public final class AvroSchema: @unchecked Sendable {
         }
     }
 
-    package func json(of bytes: UnsafeBufferPointer<UInt8>) throws(RecordFault) -> [UInt8] {
+    package func json(of bytes: UnsafeBufferPointer<UInt8>, showsTypes: Bool = false) throws(RecordFault) -> [UInt8] {
         guard bytes.count <= Self.maximumBytes else {
             throw RecordFault(.tooLarge, "an Avro value may have \(Self.maximumBytes) bytes")
         }
@@ -59,13 +59,16 @@ public final class AvroSchema: @unchecked Sendable {
         var value = avro_value_t()
         switch redoubt_avro_read(valueClass, bytes.baseAddress, bytes.count, &value) {
         case REDOUBT_AVRO_READ:
-            var json = AvroJSON(types, capacity: 4 * bytes.count + 64)
-            try json.write(value, types.root, depth: 0)
+            var json = AvroJSON(types, showsTypes: showsTypes, capacity: 4 * bytes.count + 64)
+            try json.write(value, types.root, depth: 0, mayVary: true)
             return json.bytes
         case REDOUBT_AVRO_TOO_DEEP: throw AvroJSON.tooDeep
         case REDOUBT_AVRO_TOO_LARGE: throw Self.misfit("its lengths and counts need more than 16 MiB")
         case REDOUBT_AVRO_BYTES_LEFT: throw Self.misfit("bytes are left over")
-        default: throw Self.misfit(String(cString: avro_strerror()))
+        default:
+            // The library repeats this for each step that has failed.
+            let reason = String(cString: avro_strerror())
+            throw Self.misfit(reason.contains("from memory buffer") ? "it ends too early" : reason)
         }
     }
 

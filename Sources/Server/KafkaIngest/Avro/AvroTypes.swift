@@ -22,6 +22,8 @@ struct AvroTypes {
     }
 
     private(set) var all: [Kind] = []
+    /// The full name of each record type, as JSON.
+    private(set) var names: [Int: [UInt8]] = [:]
     private(set) var root = 0
     private var indexes: [avro_schema_t: Int] = [:]
 
@@ -38,6 +40,10 @@ struct AvroTypes {
         all.append(.null)
         let kind = kind(of: schema, json)
         all[index] = kind
+        if case .record = kind {
+            let parts = [avro_schema_namespace(schema), avro_schema_name(schema)].compactMap(\.self)
+            names[index] = Self.quoted(parts.map { String(cString: $0) }.joined(separator: "."))
+        }
         return index
     }
 

@@ -12,6 +12,8 @@ package struct RecordConverter: Sendable {
     var schemas: [Int: SchemaCatalog.Entry] = [:]
     /// A mapping or a filter reads `$key`.
     var readsKeys = false
+    /// A filter reads `$type`.
+    var readsTypes = false
 
     /// The schemas that a record needs.
     func schemaIDs(of record: KafkaReceivedRecord) -> [Int] {
@@ -42,12 +44,14 @@ package struct RecordConverter: Sendable {
         guard needsConversion(record), let value = record.value else { return record }
         let json: [UInt8]?
         if let topicSchema {
-            json = try value.withUnsafeBufferPointer { value throws(RecordFault) in try topicSchema.json(of: value) }
+            json = try value.withUnsafeBufferPointer { value throws(RecordFault) in
+                try topicSchema.json(of: value, showsTypes: readsTypes)
+            }
         } else {
-            json = try self.json(ofFramed: value)
+            json = try self.json(ofFramed: value, showsTypes: readsTypes)
         }
         var key: [UInt8]?
-        if readsKeys, let framed = record.key { key = try self.json(ofFramed: framed) }
+        if readsKeys, let framed = record.key { key = try self.json(ofFramed: framed, showsTypes: false) }
         guard json != nil || key != nil else { return record }
         var result = record
         result.value = json ?? value
@@ -57,13 +61,13 @@ package struct RecordConverter: Sendable {
     }
 
     /// Nil if it is not Avro.
-    private func json(ofFramed value: [UInt8]) throws(RecordFault) -> [UInt8]? {
+    private func json(ofFramed value: [UInt8], showsTypes: Bool) throws(RecordFault) -> [UInt8]? {
         switch RecordFraming.schemaID(of: value).flatMap({ schemas[$0] }) {
         case nil, .json: return nil
         case .unreadable(let fault): throw fault
         case .avro(let schema):
             return try value.withUnsafeBufferPointer { value throws(RecordFault) in
-                try schema.json(of: RecordFraming.content(of: value))
+                try schema.json(of: RecordFraming.content(of: value), showsTypes: showsTypes)
             }
         }
     }

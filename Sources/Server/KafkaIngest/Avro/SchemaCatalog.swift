@@ -11,7 +11,7 @@ public final class SchemaCatalog: Sendable, Equatable {
         case avro(AvroSchema)
         /// The value is JSON behind the header.
         case json
-        /// Its records become dead letters. The next batch asks again.
+        /// The records with this id become dead letters. The next batch asks again.
         case unreadable(RecordFault)
 
         public static func unread(format: String, id: Int) -> Entry {
@@ -49,6 +49,7 @@ public final class SchemaCatalog: Sendable, Equatable {
     private let byID: [Int: AvroSchema]
     private let byTopic: [String: AvroSchema]
     private let topicsWithReadKeys: Set<String>
+    private let topicsWithReadTypes: Set<String>
     private let state = Mutex(State())
 
     /// - Parameter byTopic: for topics whose values have no header.
@@ -60,6 +61,7 @@ public final class SchemaCatalog: Sendable, Equatable {
         self.byID = byID
         self.byTopic = byTopic
         topicsWithReadKeys = Set(sources.filter(\.readsKey).map(\.name))
+        topicsWithReadTypes = Set(sources.filter(\.readsType).map(\.name))
     }
 
     public static func == (left: SchemaCatalog, right: SchemaCatalog) -> Bool {
@@ -69,7 +71,9 @@ public final class SchemaCatalog: Sendable, Equatable {
 
     /// Never waits. It begins to ask for what is missing.
     func converter(for records: [KafkaReceivedRecord], of topic: String) -> Availability {
-        var converter = RecordConverter(topicSchema: byTopic[topic], readsKeys: topicsWithReadKeys.contains(topic))
+        var converter = RecordConverter(
+            topicSchema: byTopic[topic], readsKeys: topicsWithReadKeys.contains(topic),
+            readsTypes: topicsWithReadTypes.contains(topic))
         guard registry != nil || !byID.isEmpty else { return .ready(converter) }
         var ids: Set<Int> = []
         for record in records { ids.formUnion(converter.schemaIDs(of: record)) }
@@ -87,7 +91,10 @@ public final class SchemaCatalog: Sendable, Equatable {
                 converter.schemas[id] = state.entries[id]
                 if case .unreadable = state.entries[id] { state.entries[id] = nil }
             }
-            if state.entries.count > Self.keptSchemas { state.entries = [:] }
+            if state.entries.count > Self.keptSchemas {
+                // Another batch still waits for the denied ids that are left.
+                state.entries = state.entries.filter { if case .unreadable = $0.value { true } else { false } }
+            }
             return .ready(converter)
         }
     }
@@ -127,4 +134,5 @@ public final class SchemaCatalog: Sendable, Equatable {
 
 extension TopicSource {
     fileprivate var readsKey: Bool { filter["$key"] != nil || mapping?.keys.contains("$key") == true }
+    fileprivate var readsType: Bool { filter.keys.contains { $0.hasSuffix(AvroJSON.typeKey) } }
 }

@@ -18,7 +18,7 @@ package struct MergeLane {
     private struct SuspectedRun {
         let offsets: Range<Int64>
         let earliestTime: Int64
-        /// Of the first payment behind them.
+        /// The time of the first payment behind the run.
         let followingTime: Int64
         var missingFollowers: Int
     }

@@ -73,6 +73,8 @@ extension ReadingSession {
                     "a partition stopped", metadata: ["partition": "\(batch.partition)", "alarm": "\(alarm)"])
             }
             feeds[lane].alarm = alarm
+            // As with any partition that has stopped, the others don't wait.
+            merge.lanes[lane].awaitedSinceMilliseconds = .min
         case .unavailable, .loading: break
         }
         merge.lanes[lane].surveyedEnd = max(merge.lanes[lane].surveyedEnd, batch.endOffset)

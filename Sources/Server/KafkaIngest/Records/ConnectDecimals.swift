@@ -62,7 +62,8 @@ struct ConnectDecimals {
 
     static func text(_ unscaled: Int128, scale: Int) -> String? {
         guard -38...38 ~= scale else { return nil }
-        var (number, scale) = (unscaled, scale)
+        var number = unscaled
+        var scale = scale
         while scale > 0, number.isMultiple(of: 10) {
             number /= 10
             scale -= 1

@@ -3,7 +3,7 @@ import HTTPSClient
 import Kafka
 
 /// A shop's own topics, which the nodes read with mappings: orders as Debezium writes them, and their outcomes as
-/// CloudEvents.
+/// CloudEvents, half of them in Avro.
 ///
 /// A third of the outcomes come seconds before their payment, so that some wait while a fault ends the leader. Another
 /// third come long after it, often when another node leads.
@@ -32,10 +32,17 @@ struct OrderEvents {
         self.recorder = recorder
     }
 
+    /// The schema with the id 1.
+    static let resultSchema = """
+        {"type": "record", "name": "Event", "fields": [{"name": "data", "type": {"type": "record", "name": "Result",
+         "fields": [{"name": "order", "type": "string"}, {"name": "result", "type": "string"}]}}]}
+        """
+
     /// Keys of the nodes' section `kafka`.
-    static func settings(_ topics: StreamTopics) -> String {
+    static func settings(_ topics: StreamTopics, schemaPath: String) -> String {
         """
           decisions_topic: \(topics.decisions)
+          schemas: { files: { 1: "\(schemaPath)" } }
           topics:
             - name: \(topics.orders)
               root: payload.after
@@ -88,11 +95,15 @@ struct OrderEvents {
 
     private func outcome(_ id: String, _ timing: Timing, using random: inout SeededRandom) -> StreamMessage {
         let isDeclined = random.oneIn(5)
-        let event =
-            #"{"specversion":"1.0","data":{"order":"web-\#(id)","result":"\#(isDeclined ? "bounced" : "fine")"}}"#
+        let result = isDeclined ? "bounced" : "fine"
+        let json = Array(#"{"specversion":"1.0","data":{"order":"web-\#(id)","result":"\#(result)"}}"#.utf8)
+        // Avro writes twice the length before a short string.
+        let avro: [UInt8] =
+            [0, 0, 0, 0, 1] + ["web-\(id)", result].flatMap { [UInt8(2 * $0.utf8.count)] + Array($0.utf8) }
         return StreamMessage(
             operation: recorder.nextOperation(), kind: .outcome,
-            record: KafkaRecord(topic: topics.results, key: Array(id.utf8), value: Array(event.utf8)), id: id,
+            record: KafkaRecord(topic: topics.results, key: Array(id.utf8), value: random.oneIn(2) ? json : avro),
+            id: id,
             outcome: isDeclined ? "declined" : "authorised", timing: timing)
     }
 }

@@ -140,7 +140,11 @@ extension TestCluster {
                   posts: topic
 
                 """
-            if settings.hasOwnTopics { text += OrderEvents.settings(topics) }
+            if settings.hasOwnTopics {
+                let schemaPath = layout.directory(node) + "/result.avsc"
+                try Data(OrderEvents.resultSchema.utf8).write(to: URL(fileURLWithPath: schemaPath))
+                text += OrderEvents.settings(topics, schemaPath: schemaPath)
+            }
         }
         if settings.receivesAlerts {
             text += "deliveries:\n  allow_plain_http: true\n  allowed_ranges: [\"\(network.address(.client))/32\"]\n"

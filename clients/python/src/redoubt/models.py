@@ -376,6 +376,7 @@ class Case:
     last_at: datetime
     alert_count: int
     blocked_count: int
+    charged_count: int | None = None
     customer_count: int
     score: float
     amounts: tuple[CaseAmount, ...]

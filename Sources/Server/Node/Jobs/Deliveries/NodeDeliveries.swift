@@ -49,7 +49,7 @@ final class NodeDeliveries: Service, NodePart {
         forwarder = TopicForwarder(coordinator: coordinator, publisher: publisher, kafka: kafka, logger: logger)
     }
 
-    /// Of the topics that the leader writes to.
+    /// The problems of the topics that the leader writes to.
     var problems: [ClusterStatus.Problem] { coordinator.sequencer.notices.term == nil ? [] : publisher?.problems ?? [] }
 
     func run() async {
