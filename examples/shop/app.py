@@ -94,7 +94,7 @@ def receive_verdict() -> ResponseReturnValue:
 
 @app.post("/webhooks/stripe")
 def receive_dispute() -> ResponseReturnValue:
-    """If Redoubt is away, or does not know the charge yet, this fails with 500 and Stripe delivers the event again."""
+    """If Redoubt is away, this fails with 500 and Stripe delivers the event again."""
     signature = request.headers.get("Stripe-Signature")
     try:
         event = stripe.Webhook.construct_event(request.get_data(), signature, os.environ["STRIPE_WEBHOOK_SECRET"])
@@ -102,10 +102,22 @@ def receive_dispute() -> ResponseReturnValue:
         abort(401)
     subject = event.data.object
     if event.type == "charge.dispute.created" and subject["reason"] == "fraudulent":
-        fraud.report_fraud(subject["charge"], "chargeback", subject["created"])
+        report_fraud(subject["charge"], "chargeback", subject["created"])
     elif event.type == "radar.early_fraud_warning.created":
-        fraud.report_fraud(subject["charge"], "early_fraud_warning", subject["created"])
+        report_fraud(subject["charge"], "early_fraud_warning", subject["created"])
     return "", 204
+
+
+def report_fraud(charge: str, source: str, created: int) -> None:
+    # Asked first, because the outcome may be reported between Redoubt's answer and this question.
+    is_unreported = orders.may_report(charge)
+    try:
+        fraud.report_fraud(charge, source, created)
+    except fraud.UnknownPayment:
+        if is_unreported:
+            abort(503, "The order's outcome is not reported yet. Deliver this again.")
+        # Stripe sends the disputes of the whole account. Another delivery would fail in the same way.
+        logging.warning("Redoubt has no payment with the charge %s, so its fraud is not labelled", charge)
 
 
 def report_outcomes() -> None:

@@ -46,10 +46,19 @@ def charge(order: Order, method: str, hold: bool) -> None:
 
 
 def settle(order: Order, is_fraud: bool) -> None:
+    """Stripe refuses both steps once the authorisation has expired, or somebody has settled it in the Dashboard."""
     assert order.intent
-    if is_fraud:
-        api.payment_intents.cancel(order.intent, options={"idempotency_key": f"{order.id}/cancel"})
-        order.state = "cancelled"
-    else:
-        api.payment_intents.capture(order.intent, options={"idempotency_key": f"{order.id}/capture"})
+    try:
+        if is_fraud:
+            intent = api.payment_intents.cancel(order.intent, options={"idempotency_key": f"{order.id}/cancel"})
+        else:
+            intent = api.payment_intents.capture(order.intent, options={"idempotency_key": f"{order.id}/capture"})
+    except stripe.InvalidRequestError as refusal:
+        intent = api.payment_intents.retrieve(order.intent)
+        if intent.status not in ("canceled", "succeeded"):
+            raise
+        logging.warning("The verdict on order %s came too late: %s", order.id, refusal)
+    if intent.status != "canceled":
         order.state = "paid"
+    else:
+        order.state = "cancelled" if is_fraud else "expired"

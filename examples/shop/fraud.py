@@ -10,6 +10,7 @@ from orders import Order, Step
 
 TIMEOUT = float(os.environ.get("SHOP_TIMEOUT_SECONDS", "1"))
 client = redoubt.Client(token=os.environ["SHOP_TOKEN"], timeout=TIMEOUT, attempt_timeout=0.4 * TIMEOUT)
+UnknownPayment = redoubt.NotFoundError
 
 
 def payment_of(order: Order) -> redoubt.Payment:

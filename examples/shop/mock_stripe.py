@@ -62,9 +62,17 @@ def list_intents() -> ResponseReturnValue:
     return {"object": "list", "data": list(reversed(intents.values()))}
 
 
+@app.get("/v1/payment_intents/<intent_id>")
+def get_intent(intent_id: str) -> ResponseReturnValue:
+    return intents.get(intent_id) or abort(404)
+
+
 @app.post("/v1/payment_intents/<intent_id>/<any(capture, cancel):action>")
 def settle_intent(intent_id: str, action: str) -> ResponseReturnValue:
     intent = intents.get(intent_id) or abort(404)
+    if intent["status"] != "requires_capture":
+        refusal = {"type": "invalid_request_error", "code": "payment_intent_unexpected_state"}
+        return {"error": refusal | {"message": f"This PaymentIntent has a status of {intent['status']}."}}, 400
     intent["status"] = "succeeded" if action == "capture" else "canceled"
     return intent
 

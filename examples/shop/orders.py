@@ -9,7 +9,7 @@ from decimal import Decimal
 from typing import Literal
 
 Step = Literal["charge", "hold", "refuse"]
-State = Literal["new", "paid", "held", "refused", "declined", "cancelled", "failed"]
+State = Literal["new", "paid", "held", "refused", "declined", "cancelled", "expired", "failed"]
 
 
 @dataclass
@@ -65,6 +65,12 @@ def unreported() -> list[Order]:
         "SELECT document FROM orders WHERE NOT reported AND json_extract(document, '$.charge') IS NOT NULL"
     )
     return [order for order in charged if order.state != "held"]
+
+
+def may_report(charge: str) -> bool:
+    """Whether Redoubt may still learn of this charge."""
+    waiting = _query("SELECT document FROM orders WHERE NOT reported AND json_extract(document, '$.charge') = ?", charge)
+    return bool(waiting)
 
 
 def mark_reported(order: Order) -> None:
