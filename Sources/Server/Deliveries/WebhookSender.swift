@@ -2,6 +2,7 @@ import Basics
 package import Foundation
 import HTTPSClient
 import Ledger
+import NIOCore
 import NIOHTTP1
 import Security
 
@@ -20,6 +21,7 @@ public final class WebhookSender: Sendable {
     private let options: WebhookOptions
     private let resolver: any AddressResolver
     private let connections: WebhookConnections
+    private let chatPace = ChatPace()
 
     public init(options: WebhookOptions = WebhookOptions(), resolver: any AddressResolver = SystemResolver()) {
         self.options = options
@@ -29,6 +31,7 @@ public final class WebhookSender: Sendable {
 
     /// Makes one attempt to deliver an alert. `attempt` counts from 1.
     public func deliver(_ alert: OutgoingAlert, to endpoint: WebhookEndpoint, attempt: Int) async -> Report {
+        if endpoint.isChat { await chatPace.awaitTurn(of: endpoint.name) }
         let body = endpoint.isChat ? alert.document : WebhookBody.alert(alert)
         return await post(body, id: alert.deliveryID, to: endpoint, attempt: attempt)
     }
@@ -42,11 +45,11 @@ public final class WebhookSender: Sendable {
     private func post(_ body: [UInt8], id: String, to endpoint: WebhookEndpoint, attempt: Int) async -> Report {
         let begin = ContinuousClock.now
         do {
-            let (status, retryAfter) = try await withTimeLimit(options.timeout) { [self] in
+            let answer = try await withTimeLimit(options.timeout) { [self] in
                 try await exchange(body, id: id, with: endpoint, attempt: attempt)
             }
             return Report(
-                outcome: Self.outcome(of: status, retryAfter: retryAfter), status: status,
+                outcome: Self.outcome(of: answer, isChat: endpoint.isChat), status: answer.status,
                 duration: ContinuousClock.now - begin)
         } catch {
             return Report(
@@ -55,10 +58,9 @@ public final class WebhookSender: Sendable {
         }
     }
 
-    /// Returns the answer's status, and how long the receiver asks to wait.
     private func exchange(
         _ body: [UInt8], id: String, with endpoint: WebhookEndpoint, attempt: Int
-    ) async throws -> (Int, Duration?) {
+    ) async throws -> HTTPSResponse {
         let address = try await target(of: endpoint.url, attempt: attempt)
         let now = Int64(Date().timeIntervalSince1970)
         // Receivers of Standard Webhooks drop an id that they have seen, so each test has its own.
@@ -74,10 +76,8 @@ public final class WebhookSender: Sendable {
                     id: messageID, body: body, unixSeconds: now,
                     secrets: [endpoint.secret, endpoint.nextSecret].compactMap { $0 }),
             ])
-        let answer = try await connections.send(
+        return try await connections.send(
             request, body, to: .init(endpoint: endpoint.url.endpoint, address: address))
-        let retryAfter = answer.headers.first(name: "Retry-After").flatMap { RetryAfter.parse($0, now: Date()) }
-        return (answer.status, retryAfter)
     }
 
     /// An allowed address of the host; each attempt uses the next one.
@@ -92,14 +92,24 @@ public final class WebhookSender: Sendable {
         return allowed[(attempt - 1) % allowed.count]
     }
 
-    private static func outcome(of status: Int, retryAfter: Duration?) -> AttemptOutcome {
-        switch status {
+    private static func outcome(of answer: HTTPSResponse, isChat: Bool) -> AttemptOutcome {
+        let status = answer.status
+        let retryAfter = answer.headers.first(name: "Retry-After").flatMap { RetryAfter.parse($0, now: Date()) }
+        let cause = (isChat ? causeWord(in: answer) : nil).map { " (\($0))" } ?? ""
+        return switch status {
         case 200...299: .delivered
         case 300...399: .failed(reason: "answered \(status); redirects are not followed", retryAfter: retryAfter)
-        case 410: .refused(reason: "answered 410 Gone")
+        case 410: .refused(reason: "answered 410 Gone" + cause)
         // While a receiver is deployed or misconfigured, it may answer anything.
-        default: .failed(reason: "answered \(status)", retryAfter: retryAfter)
+        default: .failed(reason: "answered \(status)" + cause, retryAfter: retryAfter)
         }
+    }
+
+    /// Slack names the cause in one word, such as channel_not_found. Any other body may be private, and is not shown.
+    private static func causeWord(in answer: HTTPSResponse) -> String? {
+        let word = String(buffer: answer.body).trimmingCharacters(in: .whitespacesAndNewlines)
+        let isWord = 1...64 ~= word.utf8.count && word.allSatisfy { $0.isASCII && $0.isLowercase || $0 == "_" }
+        return isWord ? word : nil
     }
 
     private static func words(for error: any Error) -> String {

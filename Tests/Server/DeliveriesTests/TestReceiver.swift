@@ -14,7 +14,7 @@ struct ReceivedRequest: Sendable {
 
 /// What the receiver does with a request.
 enum ReceiverReply: Sendable {
-    case answer(Int, HTTPHeaders = [:])
+    case answer(Int, HTTPHeaders = [:], body: String = "ok")
     /// Says nothing, ever.
     case silence
     /// Answers 200 and then sends a body without end.
@@ -136,11 +136,11 @@ final class TestReceiver: Sendable {
         switch reply {
         case .silence: break
         case .close: try await channel.close()
-        case .answer(let status, var headers):
-            headers.replaceOrAdd(name: "Content-Length", value: "2")
+        case .answer(let status, var headers, let body):
+            headers.replaceOrAdd(name: "Content-Length", value: "\(body.utf8.count)")
             let head = HTTPResponseHead(version: .http1_1, status: .init(statusCode: status), headers: headers)
             channel.write(HTTPServerResponsePart.head(head), promise: nil)
-            channel.write(HTTPServerResponsePart.body(.byteBuffer(ByteBuffer(string: "ok"))), promise: nil)
+            channel.write(HTTPServerResponsePart.body(.byteBuffer(ByteBuffer(string: body))), promise: nil)
             try await channel.writeAndFlush(HTTPServerResponsePart.end(nil))
         case .babble:
             let head = HTTPResponseHead(version: .http1_1, status: .ok, headers: ["Transfer-Encoding": "chunked"])

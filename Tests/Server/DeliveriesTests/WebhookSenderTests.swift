@@ -36,6 +36,26 @@ struct WebhookSenderTests {
         try await body(WebhookSender(options: options, resolver: resolver))
     }
 
+    @Test("A chat gets one message a second, and its one word is the reason")
+    func chat() async throws {
+        let bodies = ["/gone": "channel_not_found", "/page": "<p>private</p>"]
+        try await TestReceiver.run(script: { .answer(404, body: bodies[$0.path] ?? "") }) { receiver in
+            let sender = WebhookSender(options: options())
+            func reason(_ path: String, isChat: Bool) async throws -> AttemptOutcome {
+                var target = try endpoint("http://127.0.0.1:\(receiver.port)\(path)")
+                target.isChat = isChat
+                return await sender.deliver(alert, to: target, attempt: 1).outcome
+            }
+            let began = ContinuousClock.now
+            async let gone = reason("/gone", isChat: true)
+            async let page = reason("/page", isChat: true)
+            let outcomes = try await [gone, page, reason("/gone", isChat: false)]
+            let reasons = ["answered 404 (channel_not_found)", "answered 404", "answered 404"]
+            #expect(outcomes == reasons.map { .failed(reason: $0, retryAfter: nil) })
+            #expect(ContinuousClock.now - began >= .seconds(1))
+        }
+    }
+
     @Test("A delivery has its alert, its number, and a signature that openssl agrees with")
     func signature() async throws {
         let before = Date().timeIntervalSince1970.rounded(.down)
