@@ -1,6 +1,8 @@
 #define _GNU_SOURCE
 #include "redoubt_mmdb.h"
 
+#include "layouts.h"
+
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -15,14 +17,27 @@
 
 struct redoubt_mmdb {
     MMDB_s library;
+    unsigned kinds;
 };
 
-// Where the makers of such files put each fact. The first path that leads to a text counts.
-typedef const char *const record_path[3];
-static record_path country_paths[] = {
-    {"country", "iso_code"}, {"country_code"}, {"country"}, {"registered_country", "iso_code"}, {NULL}};
-static record_path provider_paths[] = {
-    {"autonomous_system_organization"}, {"as_name"}, {"as_organization"}, {"isp"}, {NULL}};
+/// A large file has millions of nodes. So many of them, evenly spread, show what its records have.
+static const uint32_t sampled_nodes = 50000;
+
+static unsigned sample_kinds(const MMDB_s *library) {
+    unsigned kinds = 0;
+    uint32_t count = library->metadata.node_count;
+    for (uint64_t number = 0; number < count; number += count / sampled_nodes + 1) {
+        MMDB_search_node_s node;
+        // A look-up reports damage when it meets it.
+        if (MMDB_read_node(library, number, &node) != MMDB_SUCCESS) continue;
+        redoubt_mmdb_facts left = {0}, right = {0};
+        if (node.left_record_type == MMDB_RECORD_TYPE_DATA) redoubt_mmdb_read(&node.left_record_entry, ~0u, &left, &kinds);
+        if (node.right_record_type == MMDB_RECORD_TYPE_DATA) {
+            redoubt_mmdb_read(&node.right_record_entry, ~0u, &right, &kinds);
+        }
+    }
+    return kinds;
+}
 
 /// Returns null, or the reason for a failure.
 static const char *copy_file(const char *path, size_t max_bytes, int target) {
@@ -58,6 +73,8 @@ redoubt_mmdb *redoubt_mmdb_open(const char *path, size_t max_bytes, const char *
             free(database);
             database = NULL;
             *reason = "it is no whole MMDB file; unpack it if it is packed";
+        } else {
+            database->kinds = sample_kinds(&database->library);
         }
     } else if (!*reason) {
         *reason = strerror(ENOMEM);
@@ -71,19 +88,7 @@ void redoubt_mmdb_close(redoubt_mmdb *database) {
     free(database);
 }
 
-static int find_text(MMDB_entry_s *entry, record_path *paths, redoubt_mmdb_text *text) {
-    for (; (*paths)[0]; paths++) {
-        MMDB_entry_data_s data;
-        int status = MMDB_aget_value(entry, &data, *paths);
-        if (status == MMDB_LOOKUP_PATH_DOES_NOT_MATCH_DATA_ERROR) continue;
-        if (status != MMDB_SUCCESS) return status;
-        if (data.has_data && data.type == MMDB_DATA_TYPE_UTF8_STRING && data.data_size > 0) {
-            *text = (redoubt_mmdb_text){data.utf8_string, data.data_size};
-            break;
-        }
-    }
-    return MMDB_SUCCESS;
-}
+unsigned redoubt_mmdb_kinds(const redoubt_mmdb *database) { return database->kinds; }
 
 const char *redoubt_mmdb_find(const redoubt_mmdb *database, const char *address, redoubt_mmdb_facts *facts) {
     *facts = (redoubt_mmdb_facts){0};
@@ -103,8 +108,8 @@ const char *redoubt_mmdb_find(const redoubt_mmdb *database, const char *address,
     MMDB_lookup_result_s result = MMDB_lookup_sockaddr(&database->library, wanted, &status);
     if (status == MMDB_IPV6_LOOKUP_IN_IPV4_DATABASE_ERROR) return NULL;
     if (status == MMDB_SUCCESS && result.found_entry) {
-        status = find_text(&result.entry, country_paths, &facts->country);
-        if (status == MMDB_SUCCESS) status = find_text(&result.entry, provider_paths, &facts->provider);
+        unsigned found = 0;
+        status = redoubt_mmdb_read(&result.entry, database->kinds, facts, &found);
     }
     return status == MMDB_SUCCESS ? NULL : MMDB_strerror(status);
 }

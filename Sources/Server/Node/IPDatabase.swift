@@ -2,7 +2,7 @@ import CMaxMind
 import Detection
 import Ledger
 
-/// An MMDB file with the countries or the providers of IP addresses, as it was when it was opened.
+/// An MMDB file with facts about IP addresses, as it was when it was opened.
 final class IPDatabase: @unchecked Sendable {
     struct Fault: Error, CustomStringConvertible {
         let path: String
@@ -38,7 +38,25 @@ final class IPDatabase: @unchecked Sendable {
         let country = Self.text(found.country).flatMap { CountryTag($0) }.flatMap {
             Country.isAssigned($0) ? $0.code : nil
         }
-        return IPFacts(country: country, provider: Self.text(found.provider))
+        var facts = IPFacts(country: country, provider: Self.text(found.provider))
+        facts.network = found.network == 0 ? nil : found.network
+        // A file of flags lists only the addresses that have one.
+        func flag(_ kind: UInt32) -> Bool? { (found.flags | kinds) & kind == 0 ? nil : found.flags & kind != 0 }
+        facts.isVPN = flag(REDOUBT_MMDB_VPN)
+        facts.isTor = flag(REDOUBT_MMDB_TOR)
+        facts.isHosting = flag(REDOUBT_MMDB_HOSTING)
+        return facts
+    }
+
+    private var kinds: UInt32 { redoubt_mmdb_kinds(handle) }
+
+    /// The own fields that a sample of its records gives.
+    var fieldNames: [String] {
+        let bits = [
+            REDOUBT_MMDB_COUNTRY, REDOUBT_MMDB_PROVIDER, REDOUBT_MMDB_NETWORK, REDOUBT_MMDB_VPN, REDOUBT_MMDB_TOR,
+            REDOUBT_MMDB_HOSTING,
+        ]
+        return zip(IPFacts.fieldNames, bits).filter { _, bit in kinds & bit != 0 }.map { name, _ in name }
     }
 
     private static func text(_ text: redoubt_mmdb_text) -> String? {

@@ -47,7 +47,7 @@ class IPDatabaseTest(ClusterTest):
         for rules in reversed(re.findall(r"```yaml\n(version: 2.*?)```", page, re.DOTALL)):
             nodes.ask("PUT", "/rules", json.dumps({"rules": rules}))
 
-        both = {"ip_country": "DE", "ip_provider": "Example Hosting"}
+        both = {"ip_country": "DE", "ip_provider": "Example Hosting", "ip_asn": 64496}
         expected = {
             "192.0.2.1": both,
             "::ffff:192.0.2.2": both,
@@ -72,3 +72,32 @@ class IPDatabaseTest(ClusterTest):
         self.assertEqual(self.pay("at-0", "192.0.2.1", 2)["fields"], both)
         stored = self.pay("at-0", "192.0.2.1", 2, outcome="authorised")
         self.assertEqual((stored["fields"], stored["outcome"]), (both, "authorised"))
+
+    def test_each_layout_gives_its_facts(self):
+        traits = {"autonomous_system_number": 64500, "isp": "Polder Net", "user_type": "residential"}
+        files = {
+            "owners": {"192.0.2.0/25": {"asn": "AS64496", "name": "Sky Cloud", "type": "hosting", "country": "US"}},
+            "enterprise": {"192.0.2.0/24": {"country": {"iso_code": "NL"}, "traits": traits}},
+            "anonymous": {"192.0.2.0/26": {"is_anonymous_vpn": True}, "203.0.113.0/24": {"vpn": "", "tor": "true"}},
+            "weather": {"192.0.2.0/24": {"rain": True}},
+        }
+        for name, records in files.items():
+            write(self.folder / f"{name}.mmdb", records, 4)
+        nodes = self.nodes = self.cluster(ip_databases=[str(self.folder / f"{name}.mmdb") for name in files])
+        nodes.script("up", "--no-model")
+        self.assertRegex(nodes.log(1), r"owners.mmdb.*ip_provider,ip_asn,ip_hosting")
+        self.assertEqual(re.findall(r"(\w+)\.mmdb", "".join(re.findall(".*gives nothing.*", nodes.log(1)))), ["weather"])
+        page = (REPOSITORY / "docs/analyse/outside-data.md").read_text()
+        nodes.ask("PUT", "/rules", json.dumps({"rules": re.search(r"(?s)```yaml\n(version: 2.*?)```", page)[1]}))
+
+        plain = {"ip_vpn": False, "ip_tor": False, "ip_hosting": False}
+        cloud = {"ip_country": "NL", "ip_provider": "Sky Cloud", "ip_asn": 64496, "ip_vpn": True, "ip_hosting": True}
+        expected = {
+            "192.0.2.1": (plain | cloud, {"data_centre"}),
+            "192.0.2.200": (plain | {"ip_country": "NL", "ip_provider": "Polder Net", "ip_asn": 64500}, set()),
+            "203.0.113.1": (plain | {"ip_tor": True}, {"tor"}),
+        }
+        for number, (ip, (fields, rules)) in enumerate(expected.items()):
+            stored = self.pay(f"at-{number}", ip)
+            fired = {reason["code"] for reason in stored["reasons"]} & {"data_centre", "tor"}
+            self.assertEqual((stored["fields"], fired), (fields, rules), ip)

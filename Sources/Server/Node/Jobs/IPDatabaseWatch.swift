@@ -25,18 +25,18 @@ final class IPDatabaseWatch: Sendable {
         databases = Mutex(try paths.map(IPDatabase.init))
         self.logger = logger
         stale.record(0)
+        for database in databases.withLock({ $0 }) { report(database) }
     }
 
     var isEmpty: Bool { firstWatches.isEmpty }
 
-    /// For each fact the first file that has it counts. A damaged file does not hold up a payment.
+    /// A damaged file does not hold up a payment.
     func facts(about address: String) -> IPFacts {
         var facts = IPFacts()
         var isDamaged = false
-        for database in databases.withLock({ $0 }) where facts.country == nil || facts.provider == nil {
+        for database in databases.withLock({ $0 }) {
             do {
-                let own = try database.facts(about: address)
-                facts = IPFacts(country: facts.country ?? own.country, provider: facts.provider ?? own.provider)
+                facts.complete(with: try database.facts(about: address))
             } catch {
                 isDamaged = true
                 if !hasReportedDamage.exchange(true, ordering: .relaxed) { logger.error("\(error)") }
@@ -57,13 +57,24 @@ final class IPDatabaseWatch: Sendable {
         }
     }
 
+    private func report(_ database: IPDatabase) {
+        let names = database.fieldNames
+        guard !names.isEmpty else {
+            return logger.warning(
+                "an IP database gives nothing: it has no country, provider, network number or flag in a known layout",
+                metadata: ["file": "\(database.path)"])
+        }
+        logger.info(
+            "read an IP database", metadata: ["file": "\(database.path)", "gives": "\(names.joined(separator: ","))"])
+    }
+
     private func reload(_ index: Int) -> Bool {
         let path = databases.withLock { $0[index].path }
         do {
             let database = try IPDatabase(path: path)
             databases.withLock { $0[index] = database }
             hasReportedDamage.store(false, ordering: .relaxed)
-            logger.info("read an IP database", metadata: ["file": "\(path)"])
+            report(database)
             return true
         } catch {
             logger.warning("the last good IP database stays", metadata: ["error": "\(error)"])

@@ -57,18 +57,20 @@ public struct Intake: Sendable {
     /// Returns whether it has added a field. One that the payment has already stays.
     private func addIPFacts(to submitted: inout SubmittedTransaction) -> Bool {
         guard let lookUp, let address = submitted.transaction.ip else { return false }
-        let found = lookUp(address).fields
-        guard !found.isEmpty else { return false }
+        var facts = lookUp(address)
+        // Nodes of version 0.4 would take the other facts for the sender's own fields.
+        if version < .v0_5 { facts = IPFacts(country: facts.country, provider: facts.provider) }
+        guard facts != IPFacts() else { return false }
         let own = submitted.transaction.fields.all
-        let added = found.filter { field in !own.contains { $0.name == field.name } }
-        guard !added.isEmpty else { return false }
-        guard OwnFields.excess(of: own + added) == nil else {
-            submitted.warnings += added.map {
-                InvalidField(
-                    field: "fields.\($0.name)", reason: "does not fit beside the own fields, and counts as unknown")
-            }
-            return false
+        var added = facts.fields.filter { field in !own.contains { $0.name == field.name } }
+        var warnings: [InvalidField] = []
+        while let last = added.last, OwnFields.excess(of: own + added) != nil {
+            let reason = "does not fit beside the own fields, and counts as unknown"
+            warnings.insert(InvalidField(field: "fields.\(last.name)", reason: reason), at: 0)
+            added.removeLast()
         }
+        submitted.warnings += warnings
+        guard !added.isEmpty else { return false }
         submitted.transaction.fields = OwnFields(own + added)
         return true
     }
