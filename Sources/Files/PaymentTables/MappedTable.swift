@@ -14,7 +14,9 @@ final class MappedTable {
     private var said: Set<String> = []
     private var placesByName: [String: Int?] = [:]
     private var floats = FloatColumns()
-    private var steps = CardSteps()
+    private var words = ColumnWords()
+    /// Whether the outcome's column has shown that it says what became of payments.
+    private(set) var hasStatuses = false
 
     // About the row that is being read.
     private var derived: [ColumnRole: String] = [:]
@@ -52,7 +54,7 @@ final class MappedTable {
             // A column such as "Created (UTC)" is in UTC wherever the business is.
             forms.zone = usual.zone ?? forms.zone
         }
-        if columns.key(inLabels ? .labelledAt : .occurredAt)?.hasSuffix("utc") == true {
+        if let key = columns.key(inLabels ? .labelledAt : .occurredAt), key.hasSuffix("utc") || key.hasSuffix("gmt") {
             forms.zone = try LocalZone(name: "UTC")
         }
         (self.reader, self.options, self.inLabels) = (reader, options, inLabels)
@@ -119,11 +121,19 @@ final class MappedTable {
             let word = row.cleaned(column).lowercased()
             let values = columns.sources[ColumnRole.kind.rawValue].values
             let isKnown = values[word] != nil || values["*"] != nil
-            derived[.kind] = isKnown ? nil : try steps.meaning(of: word, in: column, cells)
+            derived[.kind] = nil
+            if !isKnown, CardSteps.isAmbiguous(word) {
+                derived[.kind] = CardSteps.meaning(of: word, beside: try words.all(in: column, at: row, cells))
+            }
             if derived[.kind] == ColumnMapping.skip {
                 skip("\(describe(.kind, row)) repeats an authorisation; --value kind:\(word)=payment changes that", row)
                 return false
             }
+        }
+        derived[.outcome] = columns.provider == nil ? try statusMeaning(row) : derived[.outcome]
+        if columns.provider == nil, derived[.outcome] == ColumnMapping.skip {
+            skip("\(describe(.outcome, row)) says that nobody has paid; --value outcome:WORD=MEANING changes that", row)
+            return false
         }
         for role in columns.provider == nil ? columns.skipping : columns.skipping + derived.keys {
             guard try text(role, row) == ColumnMapping.skip else { continue }
@@ -133,6 +143,20 @@ final class MappedTable {
             return false
         }
         return true
+    }
+
+    /// Nil if the mapping decides, or nothing does.
+    private func statusMeaning(_ row: TableRow) throws(TableError) -> String? {
+        guard options.readsStatusWords, !inLabels, !isExact, let column = column(.outcome, row) else { return nil }
+        let word = row.cleaned(column).lowercased()
+        let source = columns.sources[ColumnRole.outcome.rawValue]
+        if source.values[word] != nil || source.values["*"] != nil {
+            hasStatuses = true
+            return nil
+        }
+        if !source.isGuessed { hasStatuses = true }
+        if !hasStatuses { hasStatuses = try words.showStatuses(in: column, at: row, cells) }
+        return hasStatuses ? StatusWords.meaning(of: word) : nil
     }
 
     private func place(_ name: String) -> Int? {

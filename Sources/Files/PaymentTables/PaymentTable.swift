@@ -15,6 +15,8 @@ public final class PaymentTable {
     private static let pendingWords: Set = ["pending", "processing", "reserved", "vorgemerkt", "offen", "en attente"]
     /// More lines without a payment are no notes.
     private static let mostNotes = 1_000
+    /// A column may be empty in the first rows.
+    private static let examinedRows = 200
 
     let table: MappedTable
     let exponent: Exponent
@@ -75,6 +77,7 @@ public final class PaymentTable {
                 reportDoubts(row)
                 try findUnit(row)
             }
+            if counts.events < Self.examinedRows { reportUnreadColumns(row) }
             let written = try payment(row)
             // An export has what its cluster took for real values.
             var cleaned = written
@@ -290,11 +293,11 @@ public final class PaymentTable {
             }
             throw TableError("\(table.describe(role, row)) \(fault())")
         } catch {
-            if role.mayMeanOther, isGuessed(role), table.options.mapping.values[role] == nil {
+            let isStatus = role == .outcome && table.hasStatuses
+            if role.mayMeanOther, isGuessed(role), table.options.mapping.values[role] == nil, !isStatus {
                 unread.append(role)
-                table.warn(
-                    "\(error.reason); the row is read " + (role == .kind ? "as a payment" : "without \(role.name)"), row
-                )
+                let reading = [.kind: "as a payment", .outcome: "without outcome, so it counts as gone through"][role]
+                table.warn("\(error.reason); the row is read \(reading ?? "without \(role.name)")", row)
             } else {
                 faults.append(error.reason)
             }

@@ -31,6 +31,17 @@ import Testing
         #expect(try values("; feed\n192.0.2.0/24 ; a\n::1 ; b\n", kind: "ip") == ["192.0.2.0/24", "::1"])
     }
 
+    @Test func `have no header in a line with an entry`() throws {
+        let feed = "192.0.2.0/25,DE,Berlin\n192.0.2.128/25,ID,Jakarta\n2001:db8::/32,US,\n"
+        #expect(try values(feed, kind: "ip") == ["192.0.2.0/25", "192.0.2.128/25", "2001:db8::/32"])
+        #expect(try values("a@example.org,shop\nb@example.org,customer\n", kind: "email").count == 2)
+        for (text, kind) in [("192.0.2.1,192.0.2.9\n192.0.2.11,192.0.2.19\n", "ip"), ("DE,x\nID,y\nUS,z\n", "country")]
+        {
+            let failure = #expect(throws: CommandFailure.self) { try values(text, kind: kind) }
+            #expect(failure?.description.contains("no header") == true)
+        }
+    }
+
     @Test func `give the column that is named`() throws {
         let table = "id,E-Mail\n1,a@example.org\n"
         #expect(try values(table, column: "value=email") == ["a@example.org"])

@@ -19,7 +19,17 @@ struct JSONTableTests {
         return ["\n", "\r", "\r\n\r\n", ""].map { objects.joined(separator: $0) } + [
             "[\(list)]", "[]\n[\n\(objects.joined(separator: " ,\n"))\n]\n",
             #"{"object":"list","data":[\#(list)],"has_more":false}"#, objects.map { #"{"data":[\#($0)]}"# }.joined(),
+            #"{"orders":[\#(list)]}{"orders":[]}"#, #"{"syncToken":"1","prefixes":[\#(list)],"region":"eu"}"#,
         ]
+    }
+
+    @Test func `has its rows in an object that is no row`() throws {
+        let rows = (0..<40_000).map { #"{"range": "10.0.0.\#($0)", "use": "COMPUTE"}"# }.joined(separator: ",\n")
+        let large = try TableFixture.cells(fixture.write("{\n\"customer\": 1,\n\"prefixes\": [\(rows)]\n}"))
+        #expect(large.count == 40_000 && large.last == ["10.0.0.39999", "COMPUTE"])
+        #expect(try open(#"{"amount": 5, "lines": [{"sku": 1}]}"#).header == ["amount", "lines"])
+        let second = #expect(throws: TableError.self) { try open(#"{"v4": [{"a": 1}], "v6": [{"a": 2}]}"#) }
+        #expect(second?.description.contains("'v6' follows the rows") == true)
     }
 
     @Test func `takes Python's words for what is no finite number as missing`() throws {

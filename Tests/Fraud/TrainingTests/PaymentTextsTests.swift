@@ -79,14 +79,15 @@ struct PaymentTextsTests {
     func addresses() throws {
         let found = try read(
             "ip,location,outcome", #"2018-04-01,a,m,5,0,192.0.2.1,"Lyon, FR",Declined"#,
-            "2018-04-02,a,m,5,0,192.0.2.2,,authorized", "2018-04-03,a,m,5,0,hidden,,won")
+            "2018-04-02,a,m,5,0,192.0.2.2,,authorized", "2018-04-03,a,m,5,0,hidden,,")
         let events = found.payments.map(\.event)
         #expect(events[0].ipKey != events[1].ipKey && events[0].networkKey == events[1].networkKey)
         #expect(events.map(\.outcome) == [.declined, .authorised, nil])
         #expect(events[0].country.description == "FR")
-        #expect(
-            found.notices.contains("line 4: ip 'hidden' is no")
-                && found.notices.contains("line 4: outcome 'won' must be"))
+        #expect(found.notices.contains("line 4: ip 'hidden' is no"))
+        #expect(throws: TableError.self) {
+            try read("outcome", "2018-04-01,a,m,5,0,declined", "2018-04-03,a,m,5,0,won")
+        }
     }
 
     @Test("Own fields that the API refuses are refused")

@@ -1,3 +1,5 @@
+import Detection
+import Foundation
 import Tables
 
 /// Finds the column of a table that has the values for a list. Case, spaces and punctuation do not matter in its name.
@@ -51,11 +53,23 @@ struct ListColumn {
 
     static func cells(of line: String) -> [Substring] { line.split { ",;\t|".contains($0) } }
 
+    /// Whether a cell can only be an entry, and no column's name.
+    func isPlainlyEntry(_ cell: Substring) -> Bool {
+        let text = cell.trimmingCharacters(in: CharacterSet(charactersIn: " \""))
+        switch kind {
+        case "ip": return IPRange(text) != nil
+        case "email": return text.dropFirst().dropLast().contains("@") && !text.contains(" ")
+        default: return false
+        }
+    }
+
     /// - Parameter isFirst: below other lines, a single word such as "customer" is a value.
     func isHeader(_ line: String, isFirst: Bool) -> Bool {
         let keys = Self.cells(of: line).map { TableReader.columnKey(String($0)) }
         if keys.contains(where: { Self.clearNames[$0] != nil }) { return true }
-        guard isFirst || keys.count > 1 else { return false }
+        guard isFirst || keys.count > 1, !Self.cells(of: line).contains(where: isPlainlyEntry) else { return false }
+        // Below other countries, ID is Indonesia.
+        if kind == "country", !isFirst, !keys.contains("country"), Self.cells(of: line).contains("ID") { return false }
         // "Value, Inc." is a merchant.
         let known: [String] = line.contains(", ") ? own + ["id"] : own + Self.names + last
         // "Network" may be a merchant or a text.

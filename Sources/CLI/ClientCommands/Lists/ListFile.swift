@@ -84,6 +84,7 @@ package struct ListFile {
         let commented = all.filter(\.hasComment)
         guard column.given == nil, try !hasHeader(all) else { return try readTable(commented: commented) }
         guard !lines.hasColumns else {
+            if try readFirstColumn(of: lines) { return }
             throw TableError(
                 "there are several columns and no header; write a name such as \(column.example) above the one with "
                     + "the values, or name it with --column")
@@ -97,6 +98,18 @@ package struct ListFile {
         for line in lines {
             do throws(TableError) { try add(line.value) } catch { throw error.located("\(path): line \(line.number)") }
         }
+    }
+
+    /// A table without a header, such as a geofeed, may have entries in its first column and nowhere else.
+    private mutating func readFirstColumn(of lines: [ListLine]) throws(TableError) -> Bool {
+        let rows = lines.map { ListColumn.cells(of: $0.content) }
+        let isClear = rows.allSatisfy { cells in
+            cells.first.map(column.isPlainlyEntry) == true && !cells.dropFirst().contains(where: column.isPlainlyEntry)
+        }
+        guard isClear else { return false }
+        for cells in rows { try add(String(cells[0].filter { $0 != "\"" && $0 != " " })) }
+        options.notice("\(values.count) values in the first column")
+        return true
     }
 
     private func hasHeader(_ lines: [ListLine]) throws(TableError) -> Bool {

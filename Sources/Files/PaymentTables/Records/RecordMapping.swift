@@ -68,6 +68,8 @@ public struct RecordMapping: Sendable, Equatable {
         options.mapping = mapping
         options.recognisesProviders = false
         options.isStreamed = true
+        // A record's status may change later, and only the mapping may filter it out.
+        options.readsStatusWords = false
         options.keepsPlaceholders = true
         self.options = options
         self.content = content

@@ -10,9 +10,11 @@ final class JSONSplitter {
         var isWhole = false
         /// How many bytes lead up to the content of the first member that is an array.
         var array: Int?
+
+        var isTooLong: Bool { bytes > TableReader.maximumRowBytes }
     }
 
-    /// A page has its rows under one of these keys.
+    /// A page may have any rows under these keys, and objects under others.
     private static let listKeys: Set = [
         "data", "items", "results", "rows", "records", "value", "entries", "payments", "transactions", "charges",
         "refunds", "disputes", "labels",
@@ -22,6 +24,11 @@ final class JSONSplitter {
         "object", "url", "hasmore", "count", "size", "total", "totalcount", "totalitems", "totalpages", "page", "limit",
         "offset", "next", "nextpage", "previous", "cursor", "nextcursor", "links", "meta", "pagination", "schema",
     ]
+    /// Parts of keys which show that the only object of a file is a row.
+    private static let rowKeyParts = [
+        "amount", "price", "currency", "customer", "user", "merchant", "label", "reference", "transaction", "email",
+        "domain", "value", "fields",
+    ]
 
     let window: TextWindow
     private let notice: (String) -> Void
@@ -30,6 +37,8 @@ final class JSONSplitter {
     private var needsComma = false
     /// The last page says that another follows.
     private var hasMore = false
+    /// The page has keys of its own maker beside the rows.
+    private var mayHaveOtherKeys = false
 
     /// Whether a text begins as JSON does. A title or a header of CSV may begin with a bracket too.
     static func begins(_ window: TextWindow) -> Bool {
@@ -61,7 +70,7 @@ final class JSONSplitter {
             layout = .arrays
         } else if try enterPage() {
             layout = .pages
-        } else if case let extent = try measure(), extent.lines == 0 || !extent.isWhole {
+        } else if case let extent = try measure(), extent.lines == 0 || !extent.isWhole && !extent.isTooLong {
             layout = .lines
         }
     }
@@ -106,11 +115,19 @@ final class JSONSplitter {
         let extent = try measure()
         guard let length = extent.array else { return false }
         let text = window.text[window.position...]
-        guard let head = Self.members(Array(text.prefix(length)) + "]}".utf8), let list = head.last?.key,
-            Self.listKeys.contains(list)
-        else { return false }
+        guard let head = Self.members(Array(text.prefix(length)) + "]}".utf8), let list = head.last?.key else {
+            return false
+        }
+        let first = text.dropFirst(length).first { $0 > 0x20 }
+        let hasObjects = first == UInt8(ascii: "{")
+        // The last page may be empty.
+        guard Self.listKeys.contains(list) || hasObjects || layout == .pages && first == UInt8(ascii: "]") else {
+            return false
+        }
         let all = (extent.isWhole ? Self.members(Array(text.prefix(extent.bytes))) : nil) ?? head
-        guard all.count(where: { !Self.pageKeys.contains($0.key) }) == 1 else { return false }
+        let others = all.filter { $0.key != list && !Self.pageKeys.contains($0.key) }
+        guard others.isEmpty || hasObjects && isWrapper(extent, keys: others.map(\.key)) else { return false }
+        mayHaveOtherKeys = !others.isEmpty
         hasMore = head.contains { $0 == ("hasmore", "true") }
         window.line += text.prefix(length).count { $0 == 0x0A }
         window.position += length
@@ -118,12 +135,26 @@ final class JSONSplitter {
         return true
     }
 
+    /// Whether an object with further keys is no row: it is too long for one, or it is alone and names no payment.
+    private func isWrapper(_ extent: Extent, keys: [String]) -> Bool {
+        guard !extent.isTooLong else { return true }
+        let isAlone = window.isComplete && window.text[(window.position + extent.bytes)...].allSatisfy { $0 <= 0x20 }
+        return isAlone
+            && !keys.contains { key in ["id", "ip"].contains(key) || Self.rowKeyParts.contains(where: key.contains) }
+    }
+
     private func leavePage() throws(TableError) {
-        let rest = try take(measure(depth: 1))
+        let extent = try measure(depth: 1)
+        guard !extent.isTooLong else {
+            throw TableError("much other data follows the rows; keep only their array", in: window.place)
+        }
+        let rest = try take(extent)
         guard let tail = Self.members(Array("{\"\":[]".utf8) + window.text[rest])?.dropFirst() else {
             throw fault("other text follows the rows")
         }
-        if let other = tail.first(where: { !Self.pageKeys.contains($0.key) }) {
+        // Another array may hold more rows.
+        let others = tail.filter { !Self.pageKeys.contains($0.key) }
+        if let other = others.first(where: { !mayHaveOtherKeys || $0.text.hasPrefix("[") && $0.text != "[]" }) {
             throw TableError(
                 "the key '\(other.key.prefix(100))' follows the rows; keep only their array", in: window.place)
         }
@@ -146,7 +177,7 @@ final class JSONSplitter {
     }
 
     private func take(_ extent: Extent, mayBeOpen: Bool = false) throws(TableError) -> Range<Int> {
-        guard extent.bytes <= TableReader.maximumRowBytes else {
+        guard !extent.isTooLong else {
             throw TableError("the row is longer than \(TableReader.maximumRowBytes) bytes", in: window.place)
         }
         guard extent.isWhole || mayBeOpen else { throw fault("a bracket or quote is not closed; is the file cut?") }
@@ -163,8 +194,7 @@ final class JSONSplitter {
                 Self.measure(
                     UnsafeBufferPointer(rebasing: $0[window.position...]), depth: depth, isLine: layout == .lines)
             }
-            guard extent.bytes == window.available, !window.isComplete, extent.bytes <= TableReader.maximumRowBytes
-            else { return extent }
+            guard extent.bytes == window.available, !window.isComplete, !extent.isTooLong else { return extent }
             try window.readOn()
         }
     }
