@@ -29,13 +29,20 @@ package final class RulePattern: @unchecked Sendable {
         text.withUnsafeBytes { redoubt_regex_search(compiled, $0.baseAddress, $0.count) }
     }
 
+    private var sizeFault: String {
+        guard text.contains(#"\p"#) || text.contains(#"\P"#) else { return "is too large; use smaller repetitions" }
+        return #"is too large, because a class such as \p{L} is copied for each repetition; repeat it with + and "#
+            + "test length(…) beside it"
+    }
+
     /// Why it can't be used in this scope; nil if it can.
     func fault(in scope: RuleScope) -> String? {
         if let error = redoubt_regex_error(compiled) {
-            return "is not valid: \(RuleNames.excerpt(String(cString: error)))"
+            let reason = String(cString: error)
+            return reason.contains("too large") ? sizeFault : "is not valid: \(RuleNames.excerpt(reason))"
         }
         guard scope.checksCodes else { return nil }
-        if redoubt_regex_size(compiled) > Self.maximumInstructions { return "is too large; use smaller repetitions" }
+        if redoubt_regex_size(compiled) > Self.maximumInstructions { return sizeFault }
         let plain = text.replacing(#"\\"#, with: "").replacing(#"\P"#, with: #"\p"#)
         if plain.contains("(?<") || plain.contains("(?P<") { return "has a named group; write (…) instead" }
         if scope.isCounter, plain.contains(#"\p"#) || plain.contains(#"\x{"#) || !plain.allSatisfy(\.isASCII) {

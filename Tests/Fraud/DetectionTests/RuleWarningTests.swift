@@ -37,6 +37,37 @@ import Testing
     ])
     func whatCanMatchGetsNone(condition: String) throws { #expect(try program(condition).warnings == []) }
 
+    @Test(
+        arguments: [
+            (#"merchant_name matches_regex "^[A-Z ]+$""#, "(?-i)"), (#"merchant_name matches_regex "\p{Lu}""#, "(?-i)"),
+            (#"merchant_name matches_regex "[^\w .-]""#, #"\p{L}"#),
+            (#"domain(fields.email) == "Bücher.example""#, "xn--bcher-kva.example"),
+            (#"fields.email ends_with "@xn--bcher-kva.example""#, "@bücher.example"),
+            (#"merchant_name matches_regex "(?-i)^[A-Z ]+$""#, nil), (#"merchant_name matches_regex "[A-Za-z]""#, nil),
+            (#"fields.bin matches_regex "^[A-Z]\w+""#, nil), (#"fields.email == "jörg@example.org""#, nil),
+            (#"domain(fields.email) in ["bücher.example", "xn--bcher-kva.example"]"#, nil),
+        ] as [(String, String?)])
+    func whatMatchesMoreOrLessThanItSeemsGetsAWarning(condition: String, words: String?) throws {
+        let warnings = try program(condition).warnings
+        #expect(warnings.map { $0.reason.contains(words ?? "") } == (words == nil ? [] : [true]))
+    }
+
+    @Test(arguments: [20, 50, 900]) func aRepeatedClassOfLettersIsNamedAsTheCause(most: Int) {
+        let error = #expect(throws: RuleError.self) {
+            try program(#"merchant_name matches_regex "^\p{L}{2,\#(most)}$""#)
+        }
+        #expect(error?.reason.contains(#"such as \p{L}"#) == true)
+    }
+
+    @Test func aSumOfAmountsTimesARateIsSaidToBeConvertedAgain() throws {
+        let text = """
+            fields: {rate: number}
+            counters: {spent: {by: user, sum: amount * fields.rate, within: 1d}}
+            rules: [{id: much, when: counters.spent > 100, decision: review}]
+            """
+        #expect(try RuleProgram(yaml: text, warns: true).warnings.contains { $0.reason.contains("a second time") })
+    }
+
     @Test func theStandardRulesHaveNoConditionThatIsNeverTrue() throws {
         let rules = try RuleProgram(yaml: RuleProgram.standardText, checksCodes: true)
         #expect(rules.warnings.count == (rules.version == 1 ? 1 : 0))

@@ -69,7 +69,7 @@ extension RuleExpressionParser {
         if let fault = pattern.fault(in: scope) {
             throw ExpressionError(peek.offset, "the regular expression \(fault)")
         }
-        if let doubt = pattern.doubt { warnings.append(ExpressionError(peek.offset, doubt)) }
+        if let doubt = pattern.doubt(about: text) { warnings.append(ExpressionError(peek.offset, doubt)) }
         advance()
         code.emit(.search(TextOperand(text.source, .id), pattern))
         return Operand(type: .boolean, offset: subject.offset)
@@ -96,6 +96,8 @@ extension RuleExpressionParser {
     /// Reads one text in quotes, or the rest of a set of them.
     mutating func compare(_ own: TextOperand, _ comparison: TextTest.Comparison, isSet: Bool) throws(ExpressionError) {
         var (texts, ranges) = ([TextOperand](), [IPRange]())
+        var literals: [String] = []
+        let start = peek.offset
         repeat {
             guard texts.count < Self.maximumSetSize else {
                 throw ExpressionError(peek.offset, "a set has at most \(Self.maximumSetSize) values; use a list")
@@ -111,6 +113,7 @@ extension RuleExpressionParser {
                 let reason = "\"\(text)\" is a placeholder, which counts as unknown: write not known(…)"
                 warnings.append(ExpressionError(peek.offset, reason))
             }
+            literals.append(text)
             // Spaces at the ends count in a part of a text.
             let bytes = ArraySlice("|\(text)|".inNormalForm.utf8).dropFirst().dropLast()
             texts.append(TextOperand(.literal(own.type.ignoresCase ? bytes.lowercased : bytes), own.type))
@@ -121,6 +124,9 @@ extension RuleExpressionParser {
             advance()
         } while isSet && accept(sign: ",")
         guard !isSet || accept(sign: "]") else { throw unexpected("\",\" or \"]\"") }
+        if scope.warns, let doubt = own.doubt(aboutSpellingsAmong: literals) {
+            warnings.append(ExpressionError(start, doubt))
+        }
         code.emit(own.type == .ip ? .within(own, ranges) : .compare(own, comparison, texts))
     }
 

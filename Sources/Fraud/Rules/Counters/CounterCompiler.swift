@@ -101,7 +101,8 @@ struct CounterCompiler {
         }
         if steps.contains(.text), steps.contains(.multiply) || steps.contains(.divide) {
             try report(
-                "converts its result from the payment's currency; if the field is an exchange rate, leave it out",
+                "converts its result from the payment's currency; if the field is an exchange rate, that converts the "
+                    + "amount a second time, so leave it out",
                 refuses: false)
         }
     }

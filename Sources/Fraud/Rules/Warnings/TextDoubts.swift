@@ -1,14 +1,33 @@
+import Basics
 import Events
 
 extension TextOperand {
+    private var isDomain: Bool { if case .domain = source { true } else { false } }
+    fileprivate var isAddress: Bool { isDomain || type == .email }
+
+    /// An international domain has two spellings, and a comparison knows only those that it is given.
+    func doubt(aboutSpellingsAmong literals: [String]) -> String? {
+        guard isAddress else { return nil }
+        let given = literals.map { $0.inNormalForm.lowercased() }
+        for literal in given where literal.contains(".") {
+            let start = literal.prefix { "*.".contains($0) }
+            let spellings = ListKind.email.spellings(of: String(literal.dropFirst(start.count))).map {
+                String(start) + $0
+            }
+            guard let other = spellings.first(where: { !given.contains($0) }) else { continue }
+            return
+                "\"\(RuleNames.excerpt(literal))\" is also spelt \"\(RuleNames.excerpt(other))\"; name both, or use a "
+                + "list, which finds both"
+        }
+        return nil
+    }
+
     /// Why a comparison with a text in quotes can't do what it seems to; nil if it can.
     ///
     /// Names on card statements have stars and brackets, as in "SQ *CAFE (2)", so those alone are no reason.
     func doubt(_ comparison: TextTest.Comparison, _ literal: String) -> String? {
         guard type != .ip, comparison != .mentions else { return nil }
         let shown = "\"\(RuleNames.excerpt(literal))\""
-        let isDomain = if case .domain = source { true } else { false }
-        let isAddress = isDomain || type == .email
         let isWhole = comparison == .equals || comparison == .matches && !literal.contains("*")
         if Self.looksLikeRegex(literal, comparison, isAddress: isAddress) {
             return
@@ -61,8 +80,30 @@ extension TextOperand {
 }
 
 extension RulePattern {
+    /// Why it matches more or less in this text than it seems to.
+    func doubt(about subject: TextOperand) -> String? {
+        if let foreignHabit { return foreignHabit }
+        let plain = text.replacing(#"\\"#, with: "")
+        if subject.type.ignoresCase, !plain.contains("(?-i"), !plain.contains("(?i"), Self.asksForCase(plain) {
+            return
+                "capitals and small letters are equal here; begin the expression with (?-i) to tell them apart, or with "
+                + "(?i) to keep that"
+        }
+        guard subject.type == .text, !subject.isAddress,
+            let sign = [#"\w"#, #"\W"#, #"\b"#, #"\B"#].first(where: { plain.contains($0) })
+        else { return nil }
+        return #"\#(sign) knows only the letters of ASCII, so not the é of José; \p{L} stands for all letters"#
+    }
+
+    /// Whether it has a class with capitals and no small letters, or one that names a case.
+    private static func asksForCase(_ text: String) -> Bool {
+        if ["{Lu}", "{Ll}", "[:upper:]", "[:lower:]"].contains(where: { text.contains($0) }) { return true }
+        let classes = text.split(separator: "[", omittingEmptySubsequences: false).dropFirst()
+        return classes.map { $0.prefix { $0 != "]" } }.contains { $0.contains("A-Z") && !$0.contains("a-z") }
+    }
+
     /// Habits of other languages that change the meaning here.
-    var doubt: String? {
+    private var foreignHabit: String? {
         if text.hasPrefix("/^") || text.hasSuffix("$/") || text.first == "/" && text.hasSuffix("/i") {
             return "a regular expression is written without slashes around it"
         }
