@@ -145,6 +145,7 @@ let package = Package(
         .library("CExpat", apt: ["libexpat1-dev"]),
         .library("CCompression", apt: ["liblz4-dev", "libsnappy-dev", "libzstd-dev"]),
         .library("CIdn2", apt: ["libidn2-dev"]),
+        .library("CPublicSuffix", apt: ["libpsl-dev"]),
         .target(name: "CRegex", path: "Sources/C/CRegex", linkerSettings: [.linkedLibrary("re2")]),
         .target(name: "CMaxMind", path: "Sources/C/CMaxMind", linkerSettings: [.linkedLibrary("maxminddb")]),
         .target(name: "CAvro", path: "Sources/C/CAvro", linkerSettings: [.linkedLibrary("avro")]),
@@ -246,7 +247,7 @@ let package = Package(
             "Server/Services",
             [
                 "API", "KafkaIngest", "Coordinator", "LedgerStore", "Ledger", "Raft", "Detection", "Postgres",
-                "Security", "Basics", "RaftLog", deque, logging,
+                "Security", "Basics", "RaftLog", "CPublicSuffix", deque, logging,
             ]),
         // Webhooks, load, operators' commands and the fault suite use it.
         .module(
@@ -392,7 +393,7 @@ let package = Package(
             "Testing/LedgerSimulator",
             [
                 "RaftSimulator", "Coordinator", "LedgerStore", "Ledger", "RaftLog", "Raft", "Detection", "Security",
-                "SimulatedStore", "Basics", logging,
+                "SimulatedStore", "API", "Basics", logging,
             ], optimised: .always),
         .executableTarget(
             name: "redoubt-sim",

@@ -26,7 +26,7 @@ from decisions import etcd
 from shop_cluster import ShopCluster
 from turns import PROGRAM, order, positive, released, spread
 
-PARTS = ("batch", "kafka", "latency", "capacity", "postgres", "overload", "background", "failover")
+PARTS = ("batch", "kafka", "latency", "capacity", "postgres", "overload", "background", "trial", "failover")
 KINDS = ("business", "bare")
 # Each pair names a measurement and its reference.
 PAIRS = (("business", "bare"), ("business", "other-business"), ("bare", "other-bare"))
@@ -153,6 +153,16 @@ class Benchmark:
             "backtest": partial(parts.latency_during, shop, parts.backtest, seconds),
         }
         self.compare("background", turns, ("verify", "pause"), ("backtest", "pause"))
+
+    def trial(self) -> None:
+        shop = self.run_only("business")["business"]
+        seconds = self.options.background_seconds
+        turns: Measurements = {
+            "idle": partial(parts.trial_time, shop),
+            "pause": partial(parts.latency, shop, parts.USUAL_RATE, seconds),
+            "trials": partial(parts.latency_during, shop, parts.trials, seconds),
+        }
+        self.compare("trial", turns, ("trials", "pause"))
 
     def failover(self) -> None:
         shops = self.run_only(*self.pair)

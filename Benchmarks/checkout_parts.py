@@ -188,6 +188,21 @@ def backtest(shop: ShopCluster, is_over: threading.Event) -> None:
         raise SystemExit(f"the backtest has not finished: {status}")
 
 
+def trial_time(shop: ShopCluster) -> Figures:
+    """Tries other rates on the leader. They change counters and rules alike."""
+    node = shop.leader()
+    began = time.monotonic()
+    result = shop.ask("PUT", "/rates?dry_run=true", '{"overrides": {"USD": 1.2}}', node=node)
+    return {"seconds": time.monotonic() - began, "payments tried": result["payments"]}
+
+
+def trials(shop: ShopCluster, is_over: threading.Event) -> None:
+    """A hurried person tries a change every five seconds, which is also the longest that one may take."""
+    seconds = trial_time(shop)["seconds"]
+    print(f"  a trial beside the checkouts has taken {seconds:.2f} s", flush=True)
+    is_over.wait(5 - seconds)
+
+
 def latency_during(shop: ShopCluster, work: Callable[[ShopCluster, threading.Event], None], seconds: int) -> Figures:
     """Work that ends before the load is started again."""
     is_over = threading.Event()

@@ -18,7 +18,8 @@ import Testing
                 continue
             }
             let before = parts[1].split(separator: " ").map { Self.corrected[String($0)] ?? String($0) }
-            let missing = before.filter { !now.contains($0) && !now.contains("[\($0)]") }
+            // It may have become optional, or take several values.
+            let missing = before.filter { !now.contains($0) && !now.contains("[\($0)]") && !now.contains($0 + "...") }
             #expect(missing.isEmpty, "\(parts[0])")
             let required = now.filter { !$0.hasPrefix("[") && !$0.hasPrefix("{") && !before.contains($0) }
             #expect(required.isEmpty, "\(parts[0])")

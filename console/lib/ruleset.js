@@ -4,6 +4,7 @@
 import { call, get } from './api.js'
 import { h } from './dom.js'
 import { notify, waitsForApproval } from './messages.js'
+import { confirmByTrial } from './trial.js'
 
 /**
  * @param {AbortSignal} signal
@@ -23,20 +24,20 @@ export const withEdit = async (active, edit, signal) =>
   (await call('POST', '/rules/validate', { body: { rules: active.rules, edit }, signal })).data
 
 /**
- * Says what came of it. True if the text is active now.
+ * Tries the rules first, and shows the result. True if the text is active now.
  *
  * @param {RuleVersion} active The version that the text is based on.
  * @param {string} text
  * @param {string} comment
  */
 export async function saveRules(active, text, comment) {
+  const body = { rules: text, comment: comment || null }
+  const result = await confirmByTrial('PUT', '/rules', body)
+  if (result === null) return false
   try {
-    const answer = await call('PUT', '/rules', {
-      body: { rules: text, comment: comment || null },
-      headers: { 'If-Match': `"${active.version}"` },
-    })
+    const answer = await call('PUT', '/rules', { body, headers: { 'If-Match': `"${active.version}"` } })
     if (waitsForApproval(answer)) return false
-    notify('The rules are active on every node.')
+    notify(`The rules are active on every node. ${result}`)
     return true
   } catch (error) {
     const problem = /** @type {Error & { status: number, type: string }} */ (error)

@@ -7,6 +7,7 @@ import { count, date, h, loaded, name, number, sheet, table, time } from '../lib
 import { ask, change, notify } from '../lib/messages.js'
 import { link } from '../lib/payments.js'
 import { isSupervisor } from '../lib/session.js'
+import { changeAfterTrial } from '../lib/trial.js'
 
 /** What the entries of each kind are. */
 const kinds = {
@@ -47,7 +48,7 @@ async function allLists(signal) {
 
 // An entry that is there keeps its end unless it gets another one.
 const addEntries = ({ name }, entries, details) =>
-  change('POST', path`/lists/${name}/entries`, { entries, until: 'never', ...details })
+  changeAfterTrial('POST', path`/lists/${name}/entries`, { entries, until: 'never', ...details })
 
 export const show = (main, { id, query, signal }) =>
   id ? showList(main, id, query, signal) : showLists(main, query, signal)
@@ -212,7 +213,7 @@ function find(list, render) {
 const removeEntry = async (list, value) =>
   (await ask(`Remove ${value} from ${list.name}?`, h('p', null, 'Rules stop finding it with the next payment.'), [
     ['yes', 'Remove', 'danger'],
-  ])) && (await change('POST', path`/lists/${list.name}/entries/remove`, { entries: [value] }))
+  ])) && (await changeAfterTrial('POST', path`/lists/${list.name}/entries/remove`, { entries: [value] }))
 
 const entryTable = (list, entries, render) =>
   table(
@@ -259,7 +260,7 @@ const remove = list =>
       onclick: async () => {
         const text = `Its ${count(list.entries, 'entry', 'entries')} are deleted too. Rules that use it find nothing from then on.`
         const isSure = await ask(`Delete the list ${list.name}?`, h('p', null, text), [['yes', 'Delete', 'danger']])
-        if (isSure && (await change('DELETE', path`/lists/${list.name}`))) location.hash = '#/lists'
+        if (isSure && (await changeAfterTrial('DELETE', path`/lists/${list.name}`))) location.hash = '#/lists'
       },
     },
     'Delete this list',

@@ -5,6 +5,7 @@ import { count, date, facts, fold, h, loaded, name, number, percent, sheet, tabl
 import { healthFacts, healthTables, trainingNews } from '../lib/health.js'
 import { ask, change } from '../lib/messages.js'
 import { isSupervisor } from '../lib/session.js'
+import { changeAfterTrial } from '../lib/trial.js'
 
 const known = (value, write) => (value === undefined ? '–' : write(value))
 const drift = psi => (psi > 0.25 ? h('strong', { class: 'bad' }, psi.toFixed(2)) : psi.toFixed(2))
@@ -114,7 +115,7 @@ function list(models) {
         type: 'button',
         onclick: async () => {
           const isSure = await ask(title, h('p', null, detail), [['yes', text, text === 'Delete' ? 'danger' : 'main']])
-          if (isSure) await change(method, place)
+          if (isSure) await (text === 'Activate' ? changeAfterTrial : change)(method, place)
         },
       },
       text,
@@ -162,7 +163,7 @@ function rollBack({ models, previous }) {
   const onclick = async () => {
     const detail = h('p', null, 'It decides on every payment from then on.')
     const isSure = await ask(`Return to ${target}?`, before ? detail : '', [['yes', 'Roll back', 'danger']])
-    if (isSure) await change('POST', '/models/rollback')
+    if (isSure) await changeAfterTrial('POST', '/models/rollback')
   }
   return h('p', null, h('button', { type: 'button', onclick }, `Roll back to ${target}`))
 }

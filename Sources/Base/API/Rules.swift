@@ -98,7 +98,7 @@ public struct ChangeReceipt: Codable, Equatable, Sendable {
     public var model: String?
     /// The change is not made: this request waits for a second person. Clients get a `PendingChange` then.
     public var approval: UInt64?
-    /// For rules and lists. A list's entries count as its lines.
+    /// For rules, rates, models and lists. A list's entries count as its lines.
     public var warnings: [RuleWarning]?
     public var removedRules: [String]?
 

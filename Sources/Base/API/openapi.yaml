@@ -1023,6 +1023,7 @@ paths:
           schema: { type: string }
         - $ref: "#/components/parameters/IfNoneMatch"
         - $ref: "#/components/parameters/IdempotencyKey"
+        - $ref: "#/components/parameters/Trial"
       requestBody:
         required: true
         content:
@@ -1031,7 +1032,7 @@ paths:
           application/json:
             schema: { type: object, additionalProperties: false, required: [rules], properties: { rules: { type: string }, comment: { type: [string, "null"], maxLength: 512 } } }
       responses:
-        "200": { $ref: "#/components/responses/Changed" }
+        "200": { $ref: "#/components/responses/ChangedOrTried" }
         "202": { $ref: "#/components/responses/Pending" }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthorized" }
@@ -1069,13 +1070,14 @@ paths:
         - $ref: "#/components/parameters/IfMatch"
         - $ref: "#/components/parameters/IfNoneMatch"
         - $ref: "#/components/parameters/IdempotencyKey"
+        - $ref: "#/components/parameters/Trial"
       requestBody:
         required: false
         content:
           application/json:
             schema: { type: object, additionalProperties: false, properties: { version: { description: "The one before the active without it.", type: [integer, "null"], minimum: 0 } } }
       responses:
-        "200": { $ref: "#/components/responses/Changed" }
+        "200": { $ref: "#/components/responses/ChangedOrTried" }
         "202": { $ref: "#/components/responses/Pending" }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthorized" }
@@ -1277,6 +1279,7 @@ paths:
         - $ref: "#/components/parameters/IfMatch"
         - $ref: "#/components/parameters/IfNoneMatch"
         - $ref: "#/components/parameters/IdempotencyKey"
+        - $ref: "#/components/parameters/Trial"
       requestBody:
         required: true
         content:
@@ -1288,7 +1291,7 @@ paths:
               properties:
                 overrides: { type: object, additionalProperties: { type: [number, string] }, description: "Units for one euro, by currency." }
       responses:
-        "200": { $ref: "#/components/responses/Changed" }
+        "200": { $ref: "#/components/responses/ChangedOrTried" }
         "202": { $ref: "#/components/responses/Pending" }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthorized" }
@@ -1803,13 +1806,14 @@ paths:
         - $ref: "#/components/parameters/IfMatch"
         - $ref: "#/components/parameters/IfNoneMatch"
         - $ref: "#/components/parameters/IdempotencyKey"
+        - $ref: "#/components/parameters/Trial"
       requestBody:
         required: true
         content:
           application/json:
             schema: { $ref: "#/components/schemas/NewList" }
       responses:
-        "200": { $ref: "#/components/responses/Changed" }
+        "200": { $ref: "#/components/responses/ChangedOrTried" }
         "202": { $ref: "#/components/responses/Pending" }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthorized" }
@@ -1830,8 +1834,9 @@ paths:
         - $ref: "#/components/parameters/IfMatch"
         - $ref: "#/components/parameters/IfNoneMatch"
         - $ref: "#/components/parameters/IdempotencyKey"
+        - $ref: "#/components/parameters/Trial"
       responses:
-        "200": { $ref: "#/components/responses/Changed" }
+        "200": { $ref: "#/components/responses/ChangedOrTried" }
         "202": { $ref: "#/components/responses/Pending" }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
@@ -1852,13 +1857,14 @@ paths:
         - $ref: "#/components/parameters/IfMatch"
         - $ref: "#/components/parameters/IfNoneMatch"
         - $ref: "#/components/parameters/IdempotencyKey"
+        - $ref: "#/components/parameters/Trial"
       requestBody:
         required: true
         content:
           application/json:
             schema: { $ref: "#/components/schemas/NewEntries" }
       responses:
-        "200": { $ref: "#/components/responses/Changed" }
+        "200": { $ref: "#/components/responses/ChangedOrTried" }
         "202": { $ref: "#/components/responses/Pending" }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthorized" }
@@ -1880,13 +1886,14 @@ paths:
         - $ref: "#/components/parameters/IfMatch"
         - $ref: "#/components/parameters/IfNoneMatch"
         - $ref: "#/components/parameters/IdempotencyKey"
+        - $ref: "#/components/parameters/Trial"
       requestBody:
         required: true
         content:
           application/json:
             schema: { $ref: "#/components/schemas/Entries" }
       responses:
-        "200": { $ref: "#/components/responses/Changed" }
+        "200": { $ref: "#/components/responses/ChangedOrTried" }
         "202": { $ref: "#/components/responses/Pending" }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthorized" }
@@ -1909,13 +1916,14 @@ paths:
         - $ref: "#/components/parameters/IfMatch"
         - $ref: "#/components/parameters/IfNoneMatch"
         - $ref: "#/components/parameters/IdempotencyKey"
+        - $ref: "#/components/parameters/Trial"
       requestBody:
         required: true
         content:
           application/json:
             schema: { $ref: "#/components/schemas/Entries" }
       responses:
-        "200": { $ref: "#/components/responses/Changed" }
+        "200": { $ref: "#/components/responses/ChangedOrTried" }
         "202": { $ref: "#/components/responses/Pending" }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthorized" }
@@ -1939,8 +1947,9 @@ paths:
         - $ref: "#/components/parameters/IfMatch"
         - $ref: "#/components/parameters/IfNoneMatch"
         - $ref: "#/components/parameters/IdempotencyKey"
+        - $ref: "#/components/parameters/Trial"
       responses:
-        "200": { $ref: "#/components/responses/Changed" }
+        "200": { $ref: "#/components/responses/ChangedOrTried" }
         "202": { $ref: "#/components/responses/Pending" }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
@@ -1960,8 +1969,9 @@ paths:
         - $ref: "#/components/parameters/IfMatch"
         - $ref: "#/components/parameters/IfNoneMatch"
         - $ref: "#/components/parameters/IdempotencyKey"
+        - $ref: "#/components/parameters/Trial"
       responses:
-        "200": { $ref: "#/components/responses/Changed" }
+        "200": { $ref: "#/components/responses/ChangedOrTried" }
         "202": { $ref: "#/components/responses/Pending" }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
@@ -2101,8 +2111,9 @@ paths:
         - $ref: "#/components/parameters/IfMatch"
         - $ref: "#/components/parameters/IfNoneMatch"
         - $ref: "#/components/parameters/IdempotencyKey"
+        - $ref: "#/components/parameters/Trial"
       responses:
-        "200": { $ref: "#/components/responses/Changed" }
+        "200": { $ref: "#/components/responses/ChangedOrTried" }
         "202": { $ref: "#/components/responses/Pending" }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
@@ -2160,8 +2171,9 @@ paths:
         - $ref: "#/components/parameters/IfMatch"
         - $ref: "#/components/parameters/IfNoneMatch"
         - $ref: "#/components/parameters/IdempotencyKey"
+        - $ref: "#/components/parameters/Trial"
       responses:
-        "200": { $ref: "#/components/responses/Changed" }
+        "200": { $ref: "#/components/responses/ChangedOrTried" }
         "202": { $ref: "#/components/responses/Pending" }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
@@ -4392,6 +4404,11 @@ components:
         A token or a sign-on, from `POST /console/session`. Requests other than GET and HEAD also need the header
         `Redoubt-Console: 1`. An Authorization header takes precedence.
   parameters:
+    Trial:
+      name: dry_run
+      in: query
+      description: Tries the change on the latest 1,000 payments, and changes nothing. A node makes two such trials at a time.
+      schema: { type: boolean, default: false }
     Shard:
       name: Redoubt-Shard
       in: header
@@ -4497,6 +4514,18 @@ components:
       content:
         application/json:
           schema: { $ref: "#/components/schemas/ChangeReceipt" }
+    ChangedOrTried:
+      description: Committed, and in effect on every node from the log index on; or only tried (with `dry_run=true`).
+      headers:
+        ETag:
+          description: The new version of rules, rates and lists; absent after other changes.
+          schema: { type: string }
+      content:
+        application/json:
+          schema:
+            oneOf:
+              - { $ref: "#/components/schemas/ChangeReceipt" }
+              - { $ref: "#/components/schemas/ChangeTrial", x-only-with: query dry_run }
     Pending:
       description: Four eyes are on. Nothing has changed yet; the request waits for a second person.
       headers:
@@ -5229,8 +5258,24 @@ components:
         changed: { type: boolean, description: False if it was so already. }
         log_index: { type: integer }
         model: { $ref: "#/components/schemas/ModelID" }
-        warnings: { type: array, items: { $ref: "#/components/schemas/RuleWarning" }, description: For rules and lists. The entries of a list count as its lines. }
+        warnings: { type: array, items: { $ref: "#/components/schemas/RuleWarning" }, description: "For rules, rates, models and lists. The entries of a list count as its lines." }
         removed_rules: { type: array, items: { type: string }, description: The ids of the rules that the change has removed. }
+    ChangeTrial:
+      type: object
+      required: [payments, today, with_change, stricter, drastic, warnings]
+      properties:
+        payments: { type: integer, description: How many of the latest payments and other events were tried. }
+        today: { $ref: "#/components/schemas/TrialDecisions" }
+        with_change: { $ref: "#/components/schemas/TrialDecisions" }
+        stricter: { type: integer, description: "Those that only the change stops, or that only the change blocks." }
+        drastic: { type: boolean, description: Whether a person should confirm the change. }
+        warnings: { type: array, items: { $ref: "#/components/schemas/RuleWarning" }, description: "What speaks against the rates, the model or the entries themselves." }
+    TrialDecisions:
+      type: object
+      required: [stopped, blocked]
+      properties:
+        stopped: { type: integer, description: "Challenged, held for review or blocked." }
+        blocked: { type: integer }
     AccessReceipt:
       type: object
       required: [changed, log_index]

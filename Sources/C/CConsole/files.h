@@ -35,6 +35,7 @@
 #embed FILE(../../../console/lib/ruleset.js)
 #embed FILE(../../../console/lib/session.js)
 #embed FILE(../../../console/lib/statistics.js)
+#embed FILE(../../../console/lib/trial.js)
 #embed FILE(../../../console/lib/verdict.js)
 #embed FILE(../../../console/pages/approvals.js)
 #embed FILE(../../../console/pages/audit.js)

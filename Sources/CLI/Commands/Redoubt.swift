@@ -34,6 +34,7 @@ package struct Redoubt: AsyncParsableCommand {
         StandardOutput.checkAtExit()
         do {
             var command = try await asyncParseAsRoot(nil)
+            try RepeatedOptions.check(Array(CommandLine.arguments.dropFirst()), of: type(of: command))
             if var asynchronous = command as? any AsyncParsableCommand {
                 try await asynchronous.run()
             } else {

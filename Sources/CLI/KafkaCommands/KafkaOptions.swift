@@ -30,7 +30,11 @@ package struct KafkaOptions: ParsableArguments {
     package init() {}
 
     package func validate() throws {
-        for property in property { _ = try Self.parse(property) }
+        var given: [String: String] = [:]
+        for (name, value) in try property.map(Self.parse) where given.updateValue(value, forKey: name) ?? value != value
+        {
+            throw ValidationError("--property \(name) is given twice, with different values.")
+        }
     }
 
     package func connection() throws -> KafkaConnection {

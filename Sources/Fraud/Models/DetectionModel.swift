@@ -58,6 +58,8 @@ public struct DetectionModel: Sendable, Equatable {
 
     /// Whether LightGBM has trained it. Only a `Detector` can then give its probabilities, because it reads a payment's texts.
     public var isImported: Bool { imported != nil }
+    /// The probability that an imported model gives a typical row of its training; nil for other models.
+    package var typicalImportedScore: Double? { imported.map { Double(Mathematics.sigmoid($0.trees.meanMargin)) } }
 
     public func with(_ thresholds: DecisionThresholds) -> DetectionModel {
         if let imported {

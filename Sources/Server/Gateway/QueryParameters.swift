@@ -44,6 +44,10 @@ struct QueryParameters: Sendable {
         return value
     }
 
+    func isDryRun() throws(Problem) -> Bool {
+        try value("dry_run", "must be \"true\" or \"false\"") { Bool($0) } ?? false
+    }
+
     func consistency() throws(Problem) -> ReadConsistency {
         try value("consistency", "must be \"local\" or \"linearizable\"") { ReadConsistency(rawValue: $0) }
             ?? .linearizable

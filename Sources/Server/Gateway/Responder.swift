@@ -23,6 +23,7 @@ final class Responder: Sendable {
     /// Audit records of forbidden requests and of the console's sessions. Further ones are only counted.
     let recordsWithoutRole = Quota(100, per: .seconds(60))
     let exportsInFlight = Atomic<Int>(0)
+    let trialsInFlight = Atomic<Int>(0)
     let isReadingFile = Atomic<Bool>(false)
     let verifier: TokenVerifier
     let provider: IdentityProvider?

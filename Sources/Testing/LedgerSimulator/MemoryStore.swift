@@ -84,14 +84,22 @@ package struct MemoryStore: Equatable, Sendable {
         let end = rows.dropFirst(limit - 1).first.map {
             Filling.Place(occurredAtMicroseconds: $1.occurredAt, id: $0.rawValue)
         }
-        let settled = rows.filter { $1.index < began }.map { id, row in
-            SettledPayment(
-                id: id, userKey: row.userKey, body: row.amendments.newest(before: began) ?? row.body,
-                acceptedAtMicroseconds: row.occurredAt,
-                ruling: row.ruling,
-                verdict: row.labels.newest(before: began)?.verdict, outcome: row.outcomes.newest(before: began))
-        }
+        let settled = rows.filter { $1.index < began }.map { Self.settled($0, $1, before: began) }
         return (FillStep(from: filling, through: end), settled)
+    }
+
+    /// As `LedgerStore.recentPayments`, for a store that has no more than a trial reads.
+    var recentPayments: RecentPayments {
+        let rows = payments.sorted { ($0.value.occurredAt, $0.key) < ($1.value.occurredAt, $1.key) }
+        return RecentPayments(oldestFirst: rows.map { Self.settled($0, $1, before: applied.next) })
+    }
+
+    private static func settled(_ id: TransactionID, _ row: Payment, before end: LogIndex) -> SettledPayment {
+        SettledPayment(
+            id: id, userKey: row.userKey, body: row.amendments.newest(before: end) ?? row.body,
+            acceptedAtMicroseconds: row.occurredAt, ruling: row.ruling,
+            verdict: row.labels.newest(before: end)?.verdict,
+            outcome: row.outcomes.newest(before: end))
     }
 
     package mutating func apply(_ entry: LogEntry, _ sealer: Sealer) throws {

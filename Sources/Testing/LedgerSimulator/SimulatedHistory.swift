@@ -1,6 +1,8 @@
+internal import API
 import Basics
 internal import Coordinator
 internal import Ledger
+import LedgerStore
 internal import Raft
 internal import RaftLog
 internal import RaftSimulator
@@ -104,6 +106,10 @@ final class SimulatedHistory {
             if entry.kind == .command { try model.compare(with: state, store) }
         }
         try require(answers.keys.allSatisfy { $0.rawValue <= log.count }, "durability: an answer names no entry")
+        let trial = try store.recentPayments.trial(of: state.registry, beside: state.registry, sealer: sealer)
+        try require(
+            trial.payments, is: min(store.payments.count, RecentPayments.tried), "trial: the number of payments")
+        try require(trial.withChange == trial.today && !trial.drastic, "trial: no change has an effect")
     }
 
     private func check(_ answer: Answer, _ given: [String: [ProposalOutcome]], _ model: LedgerModel) throws {

@@ -181,7 +181,7 @@ private struct DrawnTree {
 
     @Test func nodesNameTheFormatsOfOtherPrograms() {
         let files = [
-            (Self.small, "redoubt model push"), (#"{"learner":{"#, "XGBoost"),
+            (Self.small, "redoubt model push"), (#"{"learner":{"tree_info":[0]"#, "XGBoost"),
             ("{L\0\0\0\0\0\0\0\u{7}learner", "XGBoost"),
             ("\u{8}\u{8}\u{12}\u{8}skl2onnx", "ONNX"), ("CBM1", "CatBoost"),
         ]

@@ -67,6 +67,24 @@ class RuleTests(LookTest):
         page.see('<b class=planted>"77.00 EUR": #1</b>')
         page.forgive("^network: .* 422 .*/rules/validate")
 
+    def test_a_drastic_change_is_questioned(self) -> None:
+        self.office.pay([{"user_id": f"Many {i} {RUN}", "merchant": "Kiosk"} for i in range(30)])
+        self.office.ask("PUT", "/rules", json.dumps({"rules": RULES.replace("==", "!=") + "    mode: off\n"}))
+        before = self.text()
+        desk = self.log_in("olga", "supervisor")
+        page = desk.page
+        desk.show("rules")
+        for answer in ("^cancel$", "^change anyway$"):
+            self.assertEqual(self.text(), before)
+            page.click("switch", "^largest$")
+            page.see("Turn largest on?")
+            page.press("Enter")
+            page.see("This is a drastic change", "Of the latest")
+            page.click("button", answer)
+            page.until(lambda: not page.find("dialog"), "the question is gone")
+        page.see("The rules are active on every node. Of the latest")
+        self.assertNotEqual(self.text(), before)
+
     def test_the_table_has_each_rules_results_and_a_switch(self) -> None:
         large = {"merchant": "Kiosk", "amount": "4321.09"}
         wrong, _ = self.office.pay([large | {"user_id": f"Large {i} {RUN}"} for i in range(2)])

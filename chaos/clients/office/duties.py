@@ -181,6 +181,17 @@ def use_four_eyes(books: Books, chance: random.Random) -> None:
     books.requests[value] = is_approved
 
 
+def try_rules(books: Books, _: random.Random) -> None:
+    """A trial reads payments beside erasures and new keys. It needs no second person, and changes nothing."""
+    clerk = Clerk("office-trials", books)
+    rules = "version: 2\nrules: [{id: office_trial, when: 'true', decision: block}]"
+    answer = clerk.ask("PUT /rules", body={"rules": rules}, query="dry_run=true")
+    assert answer.status == 200, f"a trial waits for a second person: {answer}"
+    # Only an allowance lifts the rule.
+    assert 2 * answer.body["with_change"]["blocked"] >= answer.body["payments"], f"the rule was not tried: {answer}"
+    assert "office_trial" not in clerk.ask("GET /rules").body["rules"], "a trial has changed the rules"
+
+
 def is_blocked(clerk: Clerk, kind: str, value: str) -> bool:
     event = {
         "device": {"kind": "login", "device_id": value},
@@ -350,6 +361,7 @@ RESTS: dict[Callable[[Books, random.Random], None], float] = {
     serve_customer: 1.5,
     set_retention: 5,
     use_four_eyes: 2,
+    try_rules: 10,
     block_by_hand: 5,
     allow_customer: 5,
     pay_mule: 4,

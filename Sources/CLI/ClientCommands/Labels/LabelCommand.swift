@@ -52,7 +52,11 @@ package struct LabelCommand: AsyncParsableCommand {
 
     package func validate() throws {
         if file != nil {
-            guard transaction == nil, label == nil, source == nil, at == nil else {
+            if let transaction {
+                throw ValidationError(
+                    "\(transaction.debugDescription) is not read beside --file, which takes one file.")
+            }
+            guard source == nil, at == nil else {
                 throw ValidationError("With --file, sources and times are in the file.")
             }
         } else {

@@ -71,8 +71,9 @@ package struct ListEntriesOptions: ParsableArguments {
     @Option(
         name: .long,
         help: ArgumentHelp(
-            "More values, one a line, as a JSON array or in a table; - is standard input.", valueName: "file"))
-    package var file: String?
+            "More values, one a line, as a JSON array or in a table; - is standard input. Repeat it for each file.",
+            valueName: "file"))
+    package var file: [String] = []
 
     @Option(name: .long, help: ArgumentHelp("The column of the file that has the values.", valueName: "name"))
     package var column: String?
@@ -82,13 +83,25 @@ package struct ListEntriesOptions: ParsableArguments {
     package init() {}
 
     func entries(kind: String?) throws -> [String] {
-        values + (try file.map { try ListFile.values($0, kind: kind, column: column, options: reading.options) } ?? [])
+        // The shell turns `--file *.conf` into one file and values.
+        if let name = values.first(where: Self.isFile) {
+            let advice = "\(name.debugDescription) is the name of a file; to read it, write --file before it."
+            guard file.isEmpty else { throw ValidationError(advice) }
+            StandardError.line("Warning: " + advice)
+        }
+        return try values
+            + file.flatMap { try ListFile.values($0, kind: kind, column: column, options: reading.options) }
+    }
+
+    private static func isFile(_ path: String) -> Bool {
+        var status = stat()
+        return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG
     }
 
     /// At least one.
     func changedEntries(in cluster: ClusterClient) async throws -> [String] {
         var kind: String?
-        if file != nil {
+        if !file.isEmpty {
             let all: ListCollection = try await cluster.send(.lists(containing: nil, kind: nil))
             kind = all.lists.first { $0.name == name }?.kind
         }
@@ -152,6 +165,7 @@ package struct ListsPutCommand: AdministrationCommand {
             """)
 
     @OptionGroup package var administration: AdministrationOptions
+    @OptionGroup var trial: TrialOptions
     @OptionGroup package var list: ListEntriesOptions
     @OptionGroup package var details: EntryDetailsOptions
 
@@ -169,6 +183,7 @@ package struct ListsPutCommand: AdministrationCommand {
             list.name, kind: kind, description: description, entries: try list.entries(kind: kind),
             reason: details.reason,
             until: details.until)
+        try await trial.confirm(request, at: cluster)
         return ChangeResult(list: list.name, change: try await cluster.send(request), until: details.until)
     }
 }
@@ -184,6 +199,7 @@ package struct ListsAddCommand: AdministrationCommand {
             """)
 
     @OptionGroup package var administration: AdministrationOptions
+    @OptionGroup var trial: TrialOptions
     @OptionGroup package var list: ListEntriesOptions
     @OptionGroup package var details: EntryDetailsOptions
 
@@ -193,6 +209,7 @@ package struct ListsAddCommand: AdministrationCommand {
         let request = try AdministrationRequest.addToList(
             list.name, entries: try await list.changedEntries(in: cluster), reason: details.reason, until: details.until
         )
+        try await trial.confirm(request, at: cluster)
         return ChangeResult(list: list.name, change: try await cluster.send(request), until: details.until)
     }
 }
@@ -202,11 +219,13 @@ struct ListsRemoveCommand: AdministrationCommand {
         commandName: "remove", abstract: "Remove values from a list; those that it does not have change nothing.")
 
     @OptionGroup var administration: AdministrationOptions
+    @OptionGroup var trial: TrialOptions
     @OptionGroup var list: ListEntriesOptions
 
     func answer(from cluster: ClusterClient) async throws -> ChangeResult {
         let request = try AdministrationRequest.removeFromList(
             list.name, entries: try await list.changedEntries(in: cluster))
+        try await trial.confirm(request, at: cluster)
         return ChangeResult(list: list.name, change: try await cluster.send(request))
     }
 }
@@ -218,12 +237,14 @@ struct ListsDeleteCommand: AdministrationCommand {
         discussion: "Rules that look it up then find nothing in it.")
 
     @OptionGroup var administration: AdministrationOptions
+    @OptionGroup var trial: TrialOptions
 
     @Argument(help: ArgumentHelp("The list.", valueName: "name"))
     var name: String
 
     func answer(from cluster: ClusterClient) async throws -> ChangeResult {
-        ChangeResult(list: name, change: try await cluster.send(.deleteList(name)))
+        try await trial.confirm(.deleteList(name), at: cluster)
+        return ChangeResult(list: name, change: try await cluster.send(.deleteList(name)))
     }
 }
 
@@ -233,10 +254,9 @@ extension ChangeResult {
     /// - Parameter until: of the values that were added.
     fileprivate init(list name: String, change: ChangeReceipt, until: String? = nil) {
         let end = until.map { $0 == "never" ? " The values have no end." : " The values leave it at \($0)." }
-        let warnings = (change.warnings ?? []).map { "\nWarning: \($0.detail)." }.joined()
         self.init(
-            change, "\(name) is changed.\(end ?? "")" + warnings,
-            unchanged: "Nothing changed in \(name)." + warnings)
+            change, "\(name) is changed.\(end ?? "")" + change.warningLines,
+            unchanged: "Nothing changed in \(name)." + change.warningLines)
     }
 }
 

@@ -35,7 +35,8 @@ package struct ModelPushCommand: AdministrationCommand {
         abstract: "Send a model to the cluster.",
         discussion: """
             All nodes check the file, which `redoubt train` makes, and keep it. The model decides only when it is \
-            activated: by `redoubt model activate`, or at once with --activate.
+            activated: by `redoubt model activate`, or at once with --activate. The command says how many of the latest \
+            payments it would stop.
 
             The file may also be the text of a binary LightGBM model over columns that `redoubt features` writes.
 
@@ -43,6 +44,7 @@ package struct ModelPushCommand: AdministrationCommand {
             """)
 
     @OptionGroup package var administration: AdministrationOptions
+    @OptionGroup var trial: TrialOptions
 
     @Argument(help: ArgumentHelp("The model.", valueName: "file"))
     package var file: String
@@ -59,14 +61,25 @@ package struct ModelPushCommand: AdministrationCommand {
 
     package func validate() throws {
         guard !(activate && shadow) else { throw ValidationError("Give --activate or --shadow, not both.") }
+        guard !trial.dryRun else {
+            throw ValidationError(
+                "Leave out --dry-run and --activate: the push then only says what the model would stop.")
+        }
     }
 
     package func answer(from cluster: ClusterClient) async throws -> ChangeResult {
         let artifact = try await lightGBM.artifact(of: file, for: cluster)
         let pushed: ChangeReceipt = try await cluster.send(.pushModel(artifact), patienceSeconds: 30)
-        guard let id = pushed.model, activate || shadow else { return ChangeResult(model: .push, pushed) }
-        let request: AdministrationRequest = activate ? .activateModel(id) : .shadowModel(id)
-        return ChangeResult(model: activate ? .activate : .shadow, try await cluster.send(request, patienceSeconds: 30))
+        guard let id = pushed.model else { return ChangeResult(model: .push, pushed) }
+        if activate {
+            try await trial.confirm(.activateModel(id), at: cluster)
+            return ChangeResult(model: .activate, try await cluster.send(.activateModel(id), patienceSeconds: 30))
+        }
+        if !trial.yes { _ = try await cluster.reportTrial(of: .activateModel(id)) }
+        guard shadow else { return ChangeResult(model: .push, pushed) }
+        var shadowed: ChangeReceipt = try await cluster.send(.shadowModel(id), patienceSeconds: 30)
+        shadowed.warnings = pushed.warnings
+        return ChangeResult(model: .shadow, shadowed)
     }
 }
 
@@ -77,12 +90,14 @@ package struct ModelActivateCommand: AdministrationCommand {
         discussion: ModelCommand.exitCodes)
 
     @OptionGroup package var administration: AdministrationOptions
+    @OptionGroup var trial: TrialOptions
     @OptionGroup package var model: ModelIDArgument
 
     package init() {}
 
     package func answer(from cluster: ClusterClient) async throws -> ChangeResult {
         let id = try await cluster.modelID(model.id)
+        try await trial.confirm(.activateModel(id), at: cluster)
         return ChangeResult(model: .activate, try await cluster.send(.activateModel(id)))
     }
 }
@@ -118,6 +133,7 @@ struct ModelRollbackCommand: AdministrationCommand {
         discussion: ModelCommand.exitCodes)
 
     @OptionGroup var administration: AdministrationOptions
+    @OptionGroup var trial: TrialOptions
 
     @Flag(name: .long, help: "If no model was active before, let the rules decide alone.")
     var rulesAlone = false
@@ -134,6 +150,7 @@ struct ModelRollbackCommand: AdministrationCommand {
                     : "No model was active before the present one. `redoubt model activate` activates another one, and "
                         + "`redoubt model rollback --rules-alone` lets the rules decide alone.")
         }
+        try await trial.confirm(.rollBackModel, at: cluster)
         return ChangeResult(model: .rollback, try await cluster.sendOnce(.rollBackModel))
     }
 }
@@ -222,7 +239,9 @@ extension ChangeResult {
             case .rollback: "\(model) decides again, on every node."
             case .remove: "\(model) is deleted."
             }
-        self.init(change, sentence)
+        self.init(
+            change, sentence + change.warningLines,
+            unchanged: "Nothing changed: it was so already." + change.warningLines)
     }
 }
 

@@ -11,16 +11,17 @@ struct RatesCommand: AsyncParsableCommand {
 
     /// Edits the own rates, unless somebody else changes them meanwhile.
     fileprivate static func change(
-        at cluster: ClusterClient, _ edit: (inout [String: Double]) throws -> Void
+        at cluster: ClusterClient, after trial: TrialOptions, _ edit: (inout [String: Double]) throws -> Void
     ) async throws -> ChangeResult {
         var table: RateTable = try await cluster.send(.get("/rates"))
         try edit(&table.overrides)
         var request = try AdministrationRequest("PUT", "/rates", ["overrides": table.overrides])
         request.fields["if-match"] = "\"\(table.version)\""
+        try await trial.confirm(request, at: cluster)
         let receipt: ChangeReceipt = try await cluster.send(request)
         return ChangeResult(
             receipt,
-            "The rates are in effect. Counters that convert are filled again.")
+            "The rates are in effect. Counters that convert are filled again." + receipt.warningLines)
     }
 }
 
@@ -43,11 +44,17 @@ struct RatesSetCommand: AdministrationCommand {
             """)
 
     @OptionGroup var administration: AdministrationOptions
+    @OptionGroup var trial: TrialOptions
 
     @Argument(help: ArgumentHelp("Such as SEK=11.2.", valueName: "rate"))
     var rates: [String]
 
-    func validate() throws { _ = try parsed() }
+    func validate() throws {
+        var known: [String: Double] = [:]
+        for (currency, units) in try parsed() where known.updateValue(units, forKey: currency) ?? units != units {
+            throw ValidationError("\(currency) is given twice, with different rates.")
+        }
+    }
 
     private func parsed() throws -> [(String, Double)] {
         try rates.map { text in
@@ -60,7 +67,7 @@ struct RatesSetCommand: AdministrationCommand {
     }
 
     func answer(from cluster: ClusterClient) async throws -> ChangeResult {
-        try await RatesCommand.change(at: cluster) { $0.merge(try parsed()) { _, new in new } }
+        try await RatesCommand.change(at: cluster, after: trial) { $0.merge(try parsed()) { _, new in new } }
     }
 }
 
@@ -69,12 +76,13 @@ struct RatesResetCommand: AdministrationCommand {
         commandName: "reset", abstract: "Go back to the built-in rates of some currencies.")
 
     @OptionGroup var administration: AdministrationOptions
+    @OptionGroup var trial: TrialOptions
 
     @Argument(help: ArgumentHelp("Such as SEK.", valueName: "currency"))
     var currencies: [String]
 
     func answer(from cluster: ClusterClient) async throws -> ChangeResult {
-        try await RatesCommand.change(at: cluster) { overrides in
+        try await RatesCommand.change(at: cluster, after: trial) { overrides in
             for code in currencies { overrides[try CurrencyTag.named(code).description] = nil }
         }
     }

@@ -57,6 +57,7 @@ package struct RulesPutCommand: AdministrationCommand {
             """)
 
     @OptionGroup package var administration: AdministrationOptions
+    @OptionGroup var trial: TrialOptions
 
     @Argument(help: ArgumentHelp("YAML; - is standard input.", valueName: "file"))
     package var file: String
@@ -72,6 +73,7 @@ package struct RulesPutCommand: AdministrationCommand {
     package func answer(from cluster: ClusterClient) async throws -> ChangeResult {
         let request = AdministrationRequest.putRules(
             try RulesCommand.yaml(file), comment: comment, expecting: expecting)
+        try await trial.confirm(request, at: cluster)
         return ChangeResult(rules: try await cluster.send(request))
     }
 }
@@ -111,6 +113,7 @@ package struct RulesRollbackCommand: AdministrationCommand {
             """)
 
     @OptionGroup package var administration: AdministrationOptions
+    @OptionGroup var trial: TrialOptions
 
     @Option(
         name: .long, help: ArgumentHelp("Which version. Default: the one before the active one.", valueName: "number"))
@@ -119,7 +122,9 @@ package struct RulesRollbackCommand: AdministrationCommand {
     package init() {}
 
     package func answer(from cluster: ClusterClient) async throws -> ChangeResult {
-        ChangeResult(rules: try await cluster.sendOnce(.rollBackRules(to: to)))
+        let request = try AdministrationRequest.rollBackRules(to: to)
+        try await trial.confirm(request, at: cluster)
+        return ChangeResult(rules: try await cluster.sendOnce(request))
     }
 }
 

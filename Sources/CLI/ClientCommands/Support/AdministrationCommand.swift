@@ -26,6 +26,8 @@ package struct AdministrationOptions: ParsableArguments {
         } catch let awaited as AwaitedApproval {
             try format.print(awaited)
             throw ExitCode(AwaitedApproval.exitStatus)
+        } catch let finished as FinishedTrial {
+            try format.print(finished.trial)
         } catch let failure as AdministrationFailure {
             StandardError.line("\(failure)")
             throw ExitCode(failure.exitStatus)

@@ -5,13 +5,20 @@ import HTTPSClient
 /// A request of an operator or analyst.
 package struct AdministrationRequest: Sendable, Equatable {
     package let method: String
-    package let path: String
+    package private(set) var path: String
     /// JSON with sorted keys, unless the content type says otherwise.
     package var body: String?
     package var contentType = "application/json"
     /// A body that is not text.
     package var bytes: [UInt8]?
     package var fields: [String: String] = [:]
+
+    /// The same change, only tried.
+    var asTrial: Self {
+        var trial = self
+        trial.path += (path.contains("?") ? "&" : "?") + "dry_run=true"
+        return trial
+    }
 
     static func json(_ value: some Encodable) throws -> String {
         String(decoding: try JSONDocument.encode(value), as: UTF8.self)

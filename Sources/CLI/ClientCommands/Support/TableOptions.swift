@@ -152,14 +152,25 @@ extension ColumnMapping {
             return (String(text[..<mark]), String(text[mark...].dropFirst()))
         }
         let pairs = try columns.map { try split($0, at: $0.firstIndex(of: "="), "user_id='Customer ID'") }
-        for (target, named) in Dictionary(grouping: pairs, by: \.0) { try set(columns: named.map(\.1), as: target) }
+        // A role has several names.
+        func canonical(_ target: String) -> String { ColumnRole(name: target)?.name ?? target }
+        for (target, named) in Dictionary(grouping: pairs, by: { canonical($0.0) }) {
+            try set(columns: named.map(\.1), as: target)
+        }
+        var given: [String: String] = [:]
+        func refuseRepetition(of subject: String, with value: String) throws {
+            guard let earlier = given.updateValue(value, forKey: subject), earlier != value else { return }
+            throw ValidationError("\(subject) is given twice, as '\(earlier)' and as '\(value)'.")
+        }
         for text in constants {
             let (target, value) = try split(text, at: text.firstIndex(of: "="), "merchant='My Shop'")
+            try refuseRepetition(of: "--constant \(canonical(target))", with: value)
             try set(constant: value, as: target)
         }
         for text in values {
             let (left, meaning) = try split(text, at: text.lastIndex(of: "="), "label:CB=fraud")
             let (target, word) = try split(left, at: left.firstIndex(of: ":"), "label:CB=fraud")
+            try refuseRepetition(of: "--value \(canonical(target)):\(word.lowercased())", with: meaning)
             try set(value: word, of: target, to: meaning)
         }
     }

@@ -17,8 +17,9 @@ package enum ForeignFormat: String {
         func has(_ texts: String...) -> Bool { texts.contains { head.firstRange(of: $0.utf8) != nil } }
         switch Array(head.prefix(2)) {
         case _ where begins("tree\n", "tree\r\n"): self = .lightGBM
-        case _ where begins("{") && has("num_tree_per_iteration", "tree_info"): self = .lightGBMDump
+        // XGBoost has a `tree_info` too.
         case _ where begins("binf", "booster[") || begins("{", "[") && has("learner", "nodeid"): self = .xgboost
+        case _ where begins("{") && has("num_tree_per_iteration", "tree_info"): self = .lightGBMDump
         case _ where begins("{", "["): self = .json
         case _ where begins("CBM1"): self = .catBoost
         case _ where begins("<") && has("<PMML"): self = .pmml

@@ -68,6 +68,9 @@ struct LeafwiseTrees: Sendable, Equatable {
         return columns
     }
 
+    /// The mean log odds of the training rows.
+    var meanMargin: Float { roots.reduce(0) { $0 + expectation(at: $1) } }
+
     func expectation(at node: Child) -> Float { node < 0 ? Float(leaves[Int(~node)]) : splits[Int(node)].expectation }
 
     @inline(__always)

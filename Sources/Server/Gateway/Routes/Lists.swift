@@ -13,15 +13,19 @@ extension Route {
     static let lists: [Route] = [
         Route(.GET, "/lists", .viewer, query: ["contains", "kind", "consistency"]) { try await $0.lists($1) },
         Route(.GET, "/lists/{name}", .analyst, query: ["offset", "limit", "consistency"]) { try await $0.list($1) },
-        Route(.PUT, "/lists/{name}", .supervisor, body: .json(listBytes)) { try await $0.putList($1) },
-        Route(.DELETE, "/lists/{name}", .supervisor) { try await $0.deleteList($1) },
-        Route(.POST, "/lists/{name}/entries", .supervisor, body: .json(listBytes)) { try await $0.addEntries($1) },
-        Route(.DELETE, "/lists/{name}/entries", .supervisor, body: .json(listBytes)) { try await $0.removeEntries($1) },
-        Route(.POST, "/lists/{name}/entries/remove", .supervisor, body: .json(listBytes)) {
+        Route(.PUT, "/lists/{name}", .supervisor, query: trial, body: .json(listBytes)) { try await $0.putList($1) },
+        Route(.DELETE, "/lists/{name}", .supervisor, query: trial) { try await $0.deleteList($1) },
+        Route(.POST, "/lists/{name}/entries", .supervisor, query: trial, body: .json(listBytes)) {
+            try await $0.addEntries($1)
+        },
+        Route(.DELETE, "/lists/{name}/entries", .supervisor, query: trial, body: .json(listBytes)) {
             try await $0.removeEntries($1)
         },
-        Route(.PUT, "/lists/{name}/entries/{value}", .supervisor) { try await $0.addEntries($1) },
-        Route(.DELETE, "/lists/{name}/entries/{value}", .supervisor) { try await $0.removeEntries($1) },
+        Route(.POST, "/lists/{name}/entries/remove", .supervisor, query: trial, body: .json(listBytes)) {
+            try await $0.removeEntries($1)
+        },
+        Route(.PUT, "/lists/{name}/entries/{value}", .supervisor, query: trial) { try await $0.addEntries($1) },
+        Route(.DELETE, "/lists/{name}/entries/{value}", .supervisor, query: trial) { try await $0.removeEntries($1) },
     ]
 }
 

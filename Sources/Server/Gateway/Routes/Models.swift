@@ -13,7 +13,7 @@ extension Route {
         },
         Route(.POST, "/models", .supervisor, body: .model) { try await $0.pushModel($1) },
         Route(.GET, "/models/compare", .viewer, query: ["a", "b", "consistency"]) { try await $0.compareModels($1) },
-        Route(.POST, "/models/rollback", .supervisor) { try await $0.change(.rollBackModel, $1) },
+        Route(.POST, "/models/rollback", .supervisor, query: trial) { try await $0.change(.rollBackModel, $1) },
         Route(.DELETE, "/models/shadow", .supervisor) { try await $0.change(.shadowModel(nil), $1) },
         Route(.GET, "/models/{id}", .viewer, query: ["consistency"]) { try await $0.model($1) },
         Route(.DELETE, "/models/{id}", .supervisor) { try await $0.change(.removeModel(try $1.modelID()), $1) },
@@ -22,7 +22,7 @@ extension Route {
             let artifact = try await $0.services.models.modelArtifact(id, consistency: try $1.query.consistency())
             return $1.reply(Reply(.ok, artifact, contentType: "application/octet-stream"), of: id.rawValue)
         },
-        Route(.POST, "/models/{id}/activate", .supervisor) {
+        Route(.POST, "/models/{id}/activate", .supervisor, query: trial) {
             try await $0.change(.activateModel(try $1.modelID()), $1)
         },
         Route(.POST, "/models/{id}/shadow", .supervisor) { try await $0.change(.shadowModel(try $1.modelID()), $1) },

@@ -55,7 +55,7 @@ extension Responder {
                 throw Problem(error)
             }
         }
-        if try request.query.value("dry_run", "must be \"true\" or \"false\"", { Bool($0) }) == true {
+        if try request.query.isDryRun() {
             let decision = try await services.entrance.dryRun(&payment)
             var json = JSONWriter()
             json.object { json in

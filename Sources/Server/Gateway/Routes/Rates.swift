@@ -11,7 +11,7 @@ extension Route {
             let table = try await $0.services.rules.rates(consistency: try $1.query.consistency())
             return try .json(table).tagged(table.version)
         },
-        Route(.PUT, "/rates", .supervisor, body: .json(65_536)) { try await $0.putRates($1) },
+        Route(.PUT, "/rates", .supervisor, query: trial, body: .json(65_536)) { try await $0.putRates($1) },
     ]
 }
 

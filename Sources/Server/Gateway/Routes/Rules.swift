@@ -10,12 +10,14 @@ import Services
 extension Route {
     static let rules: [Route] = [
         Route(.GET, "/rules", .viewer, query: ["version", "consistency"]) { try await $0.rules($1) },
-        Route(.PUT, "/rules", .supervisor, query: ["comment"], body: .rules) { try await $0.putRules($1) },
+        Route(.PUT, "/rules", .supervisor, query: trial.union(["comment"]), body: .rules) { try await $0.putRules($1) },
         vocabulary,
         Route(.GET, "/rules/history", .viewer, query: ["consistency"]) {
             try .json(try await $0.services.rules.ruleHistory(consistency: try $1.query.consistency()))
         },
-        Route(.POST, "/rules/rollback", .supervisor, body: .json(4096)) { try await $0.rollBackRules($1) },
+        Route(.POST, "/rules/rollback", .supervisor, query: trial, body: .json(4096)) {
+            try await $0.rollBackRules($1)
+        },
         Route(.POST, "/rules/validate", .viewer, body: .rules, keeps: .nothing) { try await $0.validateRules($1) },
         Route(.GET, "/rules/backtest", .viewer) { r, _ in try .json(await r.services.backtests.allBacktests()) },
         Route(.POST, "/rules/backtest", .supervisor, query: ["version", "from", "to"], body: .rules, keeps: .reply) {

@@ -17,18 +17,8 @@ extension ListService {
     }
 
     /// A list of IP addresses only gets warnings: published lists have such ranges, and an own field may be in them.
-    /// Nil if there are none.
-    func warnings(about change: DetectionChange) -> [RuleWarning]? {
-        let entries: [String]
-        switch change {
-        case .putList(_, .ip, _, let all, _, _): entries = all
-        case .addToList(let name, let added, _, _) where coordinator.known({ $0.registry.kind(ofList: name) }) == .ip:
-            entries = added
-        default: return nil
-        }
-        let covered = coordinator.intake.placeholders.coveredIndexes(among: entries.map(\.inNormalForm))
-        guard !covered.isEmpty else { return nil }
-        return covered.map {
+    func placeholderWarnings(amongRanges entries: [String]) -> [RuleWarning] {
+        coordinator.intake.placeholders.coveredIndexes(among: entries.map(\.inNormalForm)).map {
             RuleWarning(line: $0 + 1, column: nil, detail: "the ip \"\(entries[$0])\" \(Self.advice)")
         }
     }

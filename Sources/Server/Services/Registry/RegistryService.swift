@@ -84,7 +84,8 @@ public struct RegistryService: LedgerService {
     ) async throws(BackendError) -> ChangeReceipt {
         var receipt = try await commit(change, if: precondition, author: author)
         if change.isOfRules, receipt.approval == nil { await coordinator.rules.addFindings(to: &receipt) }
-        if let warnings = coordinator.lists.warnings(about: change) { receipt.warnings = warnings }
+        let warnings = warnings(about: change, in: coordinator.known(\.registry))
+        if !warnings.isEmpty { receipt.warnings = warnings }
         return receipt
     }
 
@@ -118,7 +119,7 @@ public struct RegistryService: LedgerService {
     }
 
     /// Refuses entries of lists that have ended.
-    private func check(_ change: DetectionChange) throws(BackendError) {
+    func check(_ change: DetectionChange) throws(BackendError) {
         switch change {
         case .putList(_, _, _, _, _, let until), .addToList(_, _, _, let until):
             let now = coordinator.clock.now
@@ -130,7 +131,7 @@ public struct RegistryService: LedgerService {
     }
 
     /// The change in the form that the log stores, and the model that it concerns.
-    private func prepared(
+    func prepared(
         _ change: DetectionChange
     ) async throws(BackendError) -> (change: RegistryChange, model: ModelID?) {
         let lists = coordinator.lists
@@ -205,7 +206,7 @@ public struct RegistryService: LedgerService {
         try await coordinator.read(consistency) { state, _ in (state.registry, state.changes) }
     }
 
-    private static func error(_ refusal: RegistryRefusal, of change: DetectionChange) -> BackendError {
+    static func error(_ refusal: RegistryRefusal, of change: DetectionChange) -> BackendError {
         switch refusal {
         case .rulesChanged: .conflict(code: .rulesChanged, detail: "\(refusal)")
         case .modelChanged: .conflict(code: .modelChanged, detail: "\(refusal)")

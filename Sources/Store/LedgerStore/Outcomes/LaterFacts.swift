@@ -14,7 +14,7 @@ enum LaterFacts {
     /// Joins its newest label as `n`.
     static func label(before: String) -> String { "LEFT JOIN LATERAL \(newest("*", in: .labels, before)) n ON true" }
 
-    static func verdict(before: String) -> String { newest("verdict", in: .labels, before) }
+    static func verdict(before: String? = nil) -> String { newest("verdict", in: .labels, before) }
 
     private static func newest(_ columns: String, in table: LedgerTable, _ before: String?) -> String {
         let limit = before.map { "AND (fact.log_index + 0, fact.position) < (\($0))" } ?? ""

@@ -1,0 +1,37 @@
+import API
+import CPublicSuffix
+import Detection
+
+/// Entries that a list takes, although they match less or more than they seem to.
+extension ListService {
+    private static let namedSuffixes = 20
+
+    func warnings(about entries: [String], _ kind: ListKind) -> [RuleWarning] {
+        switch kind {
+        case .ip: placeholderWarnings(amongRanges: entries)
+        case .domain: Self.suffixWarnings(among: entries)
+        default: []
+        }
+    }
+
+    /// An entry matches its subdomains too. Below a public suffix those belong to unrelated people.
+    private static func suffixWarnings(among entries: [String]) -> [RuleWarning] {
+        guard let suffixes = psl_builtin() else {
+            return [RuleWarning(line: 1, column: nil, detail: "this node's libpsl has no public suffixes to check for")]
+        }
+        let found = entries.indices.filter { index in
+            let domain = ListKind.domain.spellings(of: entries[index])[0].lowercased().drop(while: "*@.".contains)
+            return psl_is_public_suffix2(suffixes, String(domain), PSL_TYPE_ANY | PSL_TYPE_NO_STAR_RULE) == 1
+        }
+        var warnings = found.prefix(namedSuffixes).map { index in
+            let detail =
+                "\"\(entries[index])\" is a public suffix, so it matches the domains of unrelated people below it"
+            return RuleWarning(line: index + 1, column: nil, detail: detail)
+        }
+        if found.count > namedSuffixes {
+            let detail = "\(found.count - namedSuffixes) more entries are public suffixes"
+            warnings.append(RuleWarning(line: found[namedSuffixes] + 1, column: nil, detail: detail))
+        }
+        return warnings
+    }
+}

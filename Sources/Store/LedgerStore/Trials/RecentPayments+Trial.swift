@@ -1,0 +1,73 @@
+package import API
+import Basics
+import Detection
+package import Ledger
+import Replay
+package import Security
+
+/// A backtest is exact, because it replays all history, and so takes minutes. A trial must answer while a person waits. It
+/// builds profiles and counters from the recent payments alone, and judges the latest ones twice: by today's registry and
+/// by the changed one. Both sides lack the same history, so their difference comes from the change.
+extension RecentPayments {
+    /// A change is drastic if it is stricter for one payment in so many. Ordinary rules stop about one in 200.
+    private static let drasticOneIn = 50
+    /// Fewer payments than this may be one fraudster's.
+    private static let leastEvidence = 5
+
+    package func trial(
+        of changed: DetectionRegistry, beside today: DetectionRegistry, sealer: Sealer
+    ) throws(LedgerError) -> ChangeTrial {
+        var bodies = BodyReader(sealer: sealer, merchantNames: sealer.blindIndex, readsTexts: true)
+        var events: [PaymentEvent] = []
+        for payment in all {
+            bodies.arrival = payment.acceptedAtMicroseconds
+            events.append(try bodies.event(payment.id, payment.userKey, payment.body, group: 0).with(payment.outcome))
+        }
+        let before = decisions(about: events, by: today)
+        let after = decisions(about: events, by: changed)
+
+        var trial = ChangeTrial()
+        trial.payments = after.count
+        trial.today = ChangeTrial.Decisions(before)
+        trial.withChange = ChangeTrial.Decisions(after)
+        trial.stricter = zip(before, after).count { old, new in new != old && (old == .approve || new == .block) }
+        let stopsMany = trial.stricter >= Self.leastEvidence && trial.stricter * Self.drasticOneIn >= trial.payments
+        let endsProtection = trial.today.stopped >= Self.leastEvidence && trial.withChange.stopped == 0
+        trial.drastic = stopsMany || endsProtection
+        return trial
+    }
+
+    /// Profiles count the stored decisions, so that both sides meet the same customers.
+    private func decisions(about events: [PaymentEvent], by registry: DetectionRegistry) -> [Decision] {
+        var replay = HistoryReplay()
+        if registry.version.isSupported { replay.profiles.replayedVersion = registry.version }
+        replay.profiles.counters.adopt(registry, hasHistory: false)
+        let judge = Judge(cacheCapacity: 1)
+        judge.adopt(registry)
+        var budgets = AlertBudgets()
+        var time: Int64 = 0
+        var decisions: [Decision] = []
+        for (index, payment) in all.enumerated() {
+            let event = events[index]
+            let encounter = replay.meet(event, outcomeFollows: true)
+            if index >= all.count - Self.tried {
+                time = max(time, payment.acceptedAtMicroseconds)
+                judge.stage(encounter.sent, encounter.observation, history: encounter.history)
+                decisions.append(judge.judgeStaged(&budgets, registry.alertTerms(at: time))[0].assessment.decision)
+            }
+            replay.settle(encounter, as: payment.ruling)
+            guard let verdict = payment.verdict else { continue }
+            replay.take(
+                LabelEvent(
+                    payment: event, verdict: verdict, labelledAtMicroseconds: event.occurredAtMicroseconds,
+                    ruling: payment.ruling))
+        }
+        return decisions
+    }
+}
+
+extension ChangeTrial.Decisions {
+    fileprivate init(_ decisions: [Decision]) {
+        self.init(stopped: decisions.count { $0 != .approve }, blocked: decisions.count { $0 == .block })
+    }
+}
