@@ -8,14 +8,15 @@ import { ask, change, notify } from './messages.js'
 /**
  * @typedef {{ stopped: number, blocked: number }} Decisions
  * @typedef {{ payments: number, today: Decisions, with_change: Decisions, drastic: boolean,
- *   warnings: { detail: string }[] }} Trial
+ *   not_tried: string[], warnings: { detail: string }[] }} Trial
  */
 
 /** @param {Trial} trial */
 const summary = ({ payments, today, with_change: changed }) =>
   payments
-    ? `Of the latest ${count(payments, 'payment')} it stops ${number(changed.stopped)} (before ${number(today.stopped)}), ` +
-      `and blocks ${number(changed.blocked)} of those (before ${number(today.blocked)}).`
+    ? `In a trial on the latest ${count(payments, 'payment')}, the change stops ${number(changed.stopped)} and blocks ` +
+      `${number(changed.blocked)} of those. Without it the trial stops ${number(today.stopped)} and blocks ` +
+      `${number(today.blocked)}.`
     : 'There are no payments yet to try it on.'
 
 /**
@@ -37,8 +38,12 @@ export async function confirmByTrial(method, path, body) {
     /** @type {Trial} */
     const trial = (await call(method, path, { body, query: { dry_run: true }, expected: [429, 503] })).data
     const text = summary(trial)
-    if (!trial.drastic && !trial.warnings.length) return text
     const warnings = trial.warnings.map(({ detail }) => `Warning: ${detail}.`)
+    if (trial.not_tried.length) {
+      const names = trial.not_tried.join(', ')
+      warnings.push(`The trial has too little history for ${names}, so its numbers may be far off. A backtest counts exactly.`)
+    }
+    if (!trial.drastic && !warnings.length) return text
     const title = trial.drastic ? 'This is a drastic change' : 'Is this what you mean?'
     return (await confirms(title, [text, ...warnings])) ? text : null
   } catch (error) {

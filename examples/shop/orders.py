@@ -69,8 +69,8 @@ def unreported() -> list[Order]:
 
 def may_report(charge: str) -> bool:
     """Whether Redoubt may still learn of this charge."""
-    waiting = _query("SELECT document FROM orders WHERE NOT reported AND json_extract(document, '$.charge') = ?", charge)
-    return bool(waiting)
+    waiting = "SELECT document FROM orders WHERE NOT reported AND json_extract(document, '$.charge') = ?"
+    return bool(_query(waiting, charge))
 
 
 def mark_reported(order: Order) -> None:

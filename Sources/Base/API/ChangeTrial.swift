@@ -19,6 +19,8 @@ public struct ChangeTrial: Codable, Equatable, Sendable {
     public var stricter = 0
     /// Whether a person should confirm the change.
     public var drastic = false
+    /// Counters and features of the changed rules that need more history than a trial has.
+    public var notTried: [String] = []
     /// What speaks against the values themselves, whatever the payments show.
     public var warnings: [RuleWarning] = []
 

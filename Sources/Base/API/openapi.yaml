@@ -5262,13 +5262,14 @@ components:
         removed_rules: { type: array, items: { type: string }, description: The ids of the rules that the change has removed. }
     ChangeTrial:
       type: object
-      required: [payments, today, with_change, stricter, drastic, warnings]
+      required: [payments, today, with_change, stricter, drastic, not_tried, warnings]
       properties:
         payments: { type: integer, description: How many of the latest payments and other events were tried. }
         today: { $ref: "#/components/schemas/TrialDecisions" }
         with_change: { $ref: "#/components/schemas/TrialDecisions" }
         stricter: { type: integer, description: "Those that only the change stops, or that only the change blocks." }
         drastic: { type: boolean, description: Whether a person should confirm the change. }
+        not_tried: { type: array, items: { type: string }, description: "Counters and features of the changed rules that need more history than a trial has. The numbers may then be far off, and only a backtest can tell." }
         warnings: { type: array, items: { $ref: "#/components/schemas/RuleWarning" }, description: "What speaks against the rates, the model or the entries themselves." }
     TrialDecisions:
       type: object

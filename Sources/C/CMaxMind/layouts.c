@@ -5,8 +5,7 @@
 
 // The layouts of MaxMind, DB-IP, IPinfo and ip-location-db. The first path that leads to a value counts.
 typedef const char *const record_path[3];
-static record_path country_paths[] = {
-    {"country", "iso_code"}, {"country_code"}, {"country"}, {"registered_country", "iso_code"}, {NULL}};
+static record_path country_paths[] = {{"country", "iso_code"}, {"country_code"}, {"country"}, {NULL}};
 static record_path provider_paths[] = {
     {"autonomous_system_organization"},           {"as_name"},       {"as_organization"}, {"isp"},
     {"traits", "autonomous_system_organization"}, {"traits", "isp"}, {NULL}};
@@ -15,7 +14,7 @@ static record_path network_paths[] = {
 static record_path vpn_paths[] = {{"is_anonymous_vpn"}, {"is_vpn"}, {"vpn"}, {"traits", "is_anonymous_vpn"}, {NULL}};
 static record_path tor_paths[] = {{"is_tor_exit_node"}, {"is_tor"}, {"tor"}, {"traits", "is_tor_exit_node"}, {NULL}};
 static record_path hosting_paths[] = {
-    {"is_hosting_provider"}, {"is_hosting"}, {"hosting"}, {"traits", "is_hosting_provider"}, {NULL}};
+    {"is_hosting_provider"}, {"is_hosting"}, {"hosting"}, {"is_datacenter"}, {"traits", "is_hosting_provider"}, {NULL}};
 // The use of a network, which may be "hosting".
 static record_path use_paths[] = {{"as_type"}, {"type"}, {"user_type"}, {"traits", "user_type"}, {NULL}};
 // A record with both of these describes a network's owner, and its country is not the customer's.

@@ -45,7 +45,7 @@ extension PaymentTable {
             .kind,
             ["refund", "revers", "debit", "credit", "drcr", "sollhaben", "direction", "livemode", "istest", "testmode"]
         ),
-        (.outcome, ["status", "declined", "approved", "success", "failed", "cancel", "void"]),
+        (.outcome, ["status", "declined", "approved", "success", "failed", "cancel", "void", "responsecode"]),
         (
             .merchant,
             ["merchant", "payee", "seller", "vendor", "recipient", "beneficiary", "terminal", "store", "shop"]

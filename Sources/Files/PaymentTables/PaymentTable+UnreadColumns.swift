@@ -16,11 +16,17 @@ extension PaymentTable {
         let localTime = localTimeColumn(row)
         for place in columns.header.indices where !used.contains(place) && !columns.keys[place].hasPrefix("fields") {
             let name = columns.header[place].shown
-            if !has(.ip), row.text(place).bareIPAddress != nil {
+            if !has(.ip), Self.beginsWithIPAddress(row.text(place)) {
                 table.say(
                     "Warning:",
                     "\(name) holds IP addresses, and no feature reads them. If they are the customers', give "
                         + "--column ip='\(name)'")
+            }
+            if !has(.outcome), Self.isDecline(row.cleaned(place)) {
+                table.say(
+                    "Warning:",
+                    "\(name) has words for declines, but every row counts as gone through. If it is the payment's "
+                        + "status, give --column outcome='\(name)'")
             }
             if let localTime, holdsUniversalTime(place, row) {
                 table.say(
@@ -29,6 +35,16 @@ extension PaymentTable {
                         + "give --column occurred_at='\(name)'")
             }
         }
+    }
+
+    /// Proxies write several addresses with commas, and PostgreSQL writes one with its prefix length.
+    private static func beginsWithIPAddress(_ text: String) -> Bool {
+        String(text.prefix { $0 != "," && $0 != "/" }).bareIPAddress != nil
+    }
+
+    /// A sentence about a failure is no status.
+    private static func isDecline(_ text: String) -> Bool {
+        text.utf8.count <= 30 && StatusWords.meaning(of: text.lowercased()) == "declined"
     }
 
     /// The column of the payment's time, unless its name, its value or an option gives the zone.

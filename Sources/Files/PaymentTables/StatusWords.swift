@@ -9,18 +9,18 @@ enum StatusWords {
         "authorised", "authorized", "settling", "submittedforsettlement", "settlementpending", "settlementconfirmed",
         "settledsuccessfully", "capturedpendingsettlement", "requirescapture", "partiallypaid", "paidout", "refunded",
         "partiallyrefunded", "reversed", "disputed", "chargeback", "chargedback", "shipped", "delivered", "fulfilled",
-        "confirmed", "posted", "booked", "cleared", "processed", "ok",
+        "confirmed", "posted", "booked", "cleared", "processed", "partcaptured", "bezahlt", "abgeschlossen", "erfolgreich",
     ]
     /// Most shops use these for an order that goes on.
     private static let undecided: Set = ["processing", "inprogress"]
     private static let unpaid: Set = [
         "pending", "pendingpayment", "awaitingpayment", "open", "unpaid", "onhold", "draft", "checkoutdraft",
-        "incomplete", "requirespaymentmethod",
+        "incomplete", "requirespaymentmethod", "holded", "notpaid", "trash", "offen", "ausstehend",
     ]
-    private static let declineStems = ["declin", "reject", "fail", "refus", "denied"]
-    private static let abandonStems = ["cancel", "expire", "void", "abandon"]
+    private static let declineStems = ["declin", "reject", "fail", "refus", "denied", "fehlgeschlagen", "abgelehnt"]
+    private static let abandonStems = ["cancel", "expire", "void", "abandon", "storniert", "abgelaufen"]
     /// With these, a stem may concern another step than the payment, or mean its opposite.
-    private static let qualifiers = ["refund", "payout", "dispute", "chargeback", "not", "partial"]
+    private static let qualifiers = ["refund", "payout", "dispute", "chargeback", "not", "nicht", "partial"]
 
     /// An outcome's name, an empty text for none, or `skip` for an order that nobody paid. Nil for an unknown word.
     static func meaning(of word: String) -> String? {
@@ -42,6 +42,6 @@ enum StatusWords {
     /// Whether a column with these words says what became of payments. A subscription may be "active" or "cancelled" too.
     static func describePayments(_ words: Set<String>) -> Bool {
         let meanings = words.map(meaning)
-        return meanings.contains("authorised") || meanings.contains("declined") || !meanings.contains(nil)
+        return ["authorised", "declined", ""].contains(where: meanings.contains) || !meanings.contains(nil)
     }
 }

@@ -39,6 +39,9 @@ package final class RulePattern: @unchecked Sendable {
     func fault(in scope: RuleScope) -> String? {
         if let error = redoubt_regex_error(compiled) {
             let reason = String(cString: error)
+            if (1...9).contains(where: { reason.hasSuffix(#"\\#($0)"#) }) {
+                return "has a backreference, which can't be searched in linear time; write the cases out with |"
+            }
             return reason.contains("too large") ? sizeFault : "is not valid: \(RuleNames.excerpt(reason))"
         }
         guard scope.checksCodes else { return nil }

@@ -20,7 +20,7 @@ extension RuleProgram {
 
 extension RuleCode {
     /// The features that an expression reads.
-    fileprivate func features(from start: Int, to end: Int) -> [Feature] {
+    func features(from start: Int, to end: Int) -> [Feature] {
         instructions[start..<end].compactMap { step in
             switch step.operation {
             case .feature, .signedFeature, .featureLess, .featureLessOrEqual, .featureGreater, .featureGreaterOrEqual:

@@ -88,10 +88,10 @@ package struct MemoryStore: Equatable, Sendable {
         return (FillStep(from: filling, through: end), settled)
     }
 
-    /// As `LedgerStore.recentPayments`, for a store that has no more than a trial reads.
-    var recentPayments: RecentPayments {
+    /// As `LedgerStore.trialPayments`, for a store that has no more than a trial reads.
+    var trialPayments: TrialPayments {
         let rows = payments.sorted { ($0.value.occurredAt, $0.key) < ($1.value.occurredAt, $1.key) }
-        return RecentPayments(oldestFirst: rows.map { Self.settled($0, $1, before: applied.next) })
+        return TrialPayments(oldestFirst: rows.map { Self.settled($0, $1, before: applied.next) })
     }
 
     private static func settled(_ id: TransactionID, _ row: Payment, before end: LogIndex) -> SettledPayment {

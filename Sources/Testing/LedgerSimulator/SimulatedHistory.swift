@@ -106,9 +106,9 @@ final class SimulatedHistory {
             if entry.kind == .command { try model.compare(with: state, store) }
         }
         try require(answers.keys.allSatisfy { $0.rawValue <= log.count }, "durability: an answer names no entry")
-        let trial = try store.recentPayments.trial(of: state.registry, beside: state.registry, sealer: sealer)
+        let trial = try store.trialPayments.trial(of: state.registry, beside: state.registry, sealer: sealer)
         try require(
-            trial.payments, is: min(store.payments.count, RecentPayments.tried), "trial: the number of payments")
+            trial.payments, is: min(store.payments.count, TrialPayments.tried), "trial: the number of payments")
         try require(trial.withChange == trial.today && !trial.drastic, "trial: no change has an effect")
     }
 

@@ -20,6 +20,7 @@ struct JSONTableTests {
             "[\(list)]", "[]\n[\n\(objects.joined(separator: " ,\n"))\n]\n",
             #"{"object":"list","data":[\#(list)],"has_more":false}"#, objects.map { #"{"data":[\#($0)]}"# }.joined(),
             #"{"orders":[\#(list)]}{"orders":[]}"#, #"{"syncToken":"1","prefixes":[\#(list)],"region":"eu"}"#,
+            #"{"errors":[],"links":[{"rel":"self"}],"orders":[\#(list)]}"# + "\n",
         ]
     }
 
@@ -30,6 +31,11 @@ struct JSONTableTests {
         #expect(try open(#"{"amount": 5, "lines": [{"sku": 1}]}"#).header == ["amount", "lines"])
         let second = #expect(throws: TableError.self) { try open(#"{"v4": [{"a": 1}], "v6": [{"a": 2}]}"#) }
         #expect(second?.description.contains("'v6' follows the rows") == true)
+    }
+
+    @Test func `says when its only object has arrays that are not read`() throws {
+        let nested = try ReadPayments(#"{"result": {"orders": [{"amount": 5}]}}"# + "\n")
+        #expect(nested.report.contains("is read as one row"))
     }
 
     @Test func `takes Python's words for what is no finite number as missing`() throws {

@@ -20,7 +20,7 @@ import Testing
         #expect(own.rows.map(\.outcome) == [.authorised, .declined])
     }
 
-    @Test(arguments: ["frozen,paid", "paid,frozen", "paid,refund_failed", "declined,void_failed"])
+    @Test(arguments: ["frozen,paid", "paid,frozen", "paid,refund_failed", "declined,void_failed", "processing,frozen"])
     func `are refused for an unknown status beside a known one`(words: String) throws {
         let table = try read("Status", words)
         #expect(table.rows.isEmpty && table.report.contains("--value outcome:WORD=MEANING"))
@@ -29,6 +29,13 @@ import Testing
     @Test func `may have another thing's status`() throws {
         let table = try read("Status", "active,cancelled")
         #expect(table.rows.count == 2 && table.report.contains("counts as gone through"))
+    }
+
+    @Test func `name an unread column with declines`() throws {
+        let table = try read("State", "paid,abgelehnt")
+        #expect(table.rows.count == 2 && table.report.contains("--column outcome='State'"))
+        #expect(try !read("State", "Texas,Ohio").report.contains("declines"))
+        #expect(try read("Via", "192.0.2.7/32").report.contains("--column ip='Via'"))
     }
 
     @Test func `have refunds as credits only beside sales`() throws {

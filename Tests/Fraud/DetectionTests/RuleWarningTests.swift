@@ -41,6 +41,10 @@ import Testing
         arguments: [
             (#"merchant_name matches_regex "^[A-Z ]+$""#, "(?-i)"), (#"merchant_name matches_regex "\p{Lu}""#, "(?-i)"),
             (#"merchant_name matches_regex "[^\w .-]""#, #"\p{L}"#),
+            (#"merchant_name matches_regex "[^a-zA-Z ]""#, #"\p{L}"#), (#"fields.bin matches_regex "\d*""#, "every text"),
+            (#"fields.bin matches_regex "^\d{,3}$""#, "{0,n}"), (#"fields.email matches_regex "\.[com|net]$""#, "one character"),
+            (#"fields.email matches_regex "@mail.ru$""#, "any character"), (#"fields.bin matches_regex "^\d*$""#, nil),
+            (#"fields.email matches_regex "^[a-z.x]+.*@mail\.(ru|by)$""#, nil),
             (#"domain(fields.email) == "Bücher.example""#, "xn--bcher-kva.example"),
             (#"fields.email ends_with "@xn--bcher-kva.example""#, "@bücher.example"),
             (#"merchant_name matches_regex "(?-i)^[A-Z ]+$""#, nil), (#"merchant_name matches_regex "[A-Za-z]""#, nil),
@@ -57,6 +61,11 @@ import Testing
             try program(#"merchant_name matches_regex "^\p{L}{2,\#(most)}$""#)
         }
         #expect(error?.reason.contains(#"such as \p{L}"#) == true)
+    }
+
+    @Test func aBackreferenceIsNamed() {
+        let error = #expect(throws: RuleError.self) { try program(#"merchant_name matches_regex "(.)\1\1""#) }
+        #expect(error?.reason.contains("backreference") == true)
     }
 
     @Test func aSumOfAmountsTimesARateIsSaidToBeConvertedAgain() throws {

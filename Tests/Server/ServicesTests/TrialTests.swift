@@ -77,6 +77,20 @@ import Testing
         let counted = rules("counters.orders == 2", sections: "counters: {orders: {by: user, within: 1d}}")
         let result = try await trial(counted)
         #expect(result.payments == 1_000 && result.withChange.blocked == 7 && !result.drastic)
+        #expect(result.notTried == [])
+    }
+
+    @Test func valuesThatNeedOtherCustomersOlderPaymentsAreNamed() async throws {
+        try await change(rules("false"))
+        let shared = rules(
+            "counters.daily > 2500 or counters.brief > 2500 or merchant_count_7d > 2500 or device_is_new == 1",
+            sections: "counters: {daily: {by: merchant, within: 1d}, brief: {by: merchant, within: 10m}}")
+        try await pay(1..<100)
+        #expect(try await trial(shared).notTried == [])
+        try await pay(100..<3_100)
+        #expect(try await trial(shared).notTried == ["daily", "merchant_count_7d"])
+        try await change(shared)
+        #expect(try await trial(shared).notTried == [])
     }
 
     @Test func listsAndRatesAreTriedByTheRulesThatReadThem() async throws {
@@ -98,6 +112,11 @@ import Testing
         #expect(tried.map { $0.detail.contains(words ?? "") } == (words == nil ? [] : [true]))
         #expect(try await change(rates).warnings ?? [] == tried)
         #expect(try await trial(rates).warnings == [])
+    }
+
+    @Test func aNetworksNumberWithItsLettersIsNamed() async throws {
+        let list = DetectionChange.putList("networks", kind: .id, description: "", entries: ["64500", "AS64501"])
+        #expect(try await trial(list).warnings.map(\.line) == [2])
     }
 
     @Test func aPublicSuffixInAListIsNamed() async throws {

@@ -79,10 +79,10 @@ class RuleTests(LookTest):
             page.click("switch", "^largest$")
             page.see("Turn largest on?")
             page.press("Enter")
-            page.see("This is a drastic change", "Of the latest")
+            page.see("This is a drastic change", "In a trial on the latest")
             page.click("button", answer)
             page.until(lambda: not page.find("dialog"), "the question is gone")
-        page.see("The rules are active on every node. Of the latest")
+        page.see("The rules are active on every node. In a trial on the latest")
         self.assertNotEqual(self.text(), before)
 
     def test_the_table_has_each_rules_results_and_a_switch(self) -> None:

@@ -41,6 +41,16 @@ class Trials(ImportTest):
         done = subprocess.run(command, env=self.nodes.environment, text=True, timeout=60, **pipes)
         return done.returncode, done.stderr
 
+    def behind_pipe(self, text: str, answer: str, *words: str) -> int:
+        """The exit code of a command that a pipe feeds in the foreground of a terminal."""
+        ours, theirs = pty.openpty()
+        self.addCleanup(os.close, ours)
+        self.addCleanup(os.close, theirs)
+        os.write(ours, f"{answer}\n".encode())
+        command = ["setsid", "--ctty", "--wait", "sh", "-c", 'printf %s "$0" | "$@"', text, str(PROGRAM), *words]
+        pipes = {"stdin": theirs, "stdout": theirs, "stderr": theirs}
+        return subprocess.run(command, env=self.nodes.environment, timeout=60, **pipes).returncode
+
     def entries(self) -> list[str]:
         return [entry["value"] for entry in self.nodes.redoubt("lists", "get", "thieves")["entries"]]
 
@@ -58,17 +68,20 @@ class Trials(ImportTest):
     def check_lists(self, users: list[str]) -> None:
         code, said = self.at_terminal("n", "lists", "add", "thieves", "c0")
         self.assertEqual((code, self.entries()), (0, ["c0"]))
-        self.assertEqual(said, "Of the latest 40 payments it would stop 1 (today 0), and block 1 of those (today 0).\n")
+        self.assertRegex(said, r"^.* latest 40 payments, the change stops 1 and blocks 1 .* stops 0 and blocks 0.\n$")
 
         many = ("lists", "add", "thieves", *users[:10])
         code, said = self.at_terminal("", *many)
         self.assertEqual((code, self.entries()), (1, ["c0"]))
         self.assertIn("Make this change?", said)
+        piped = ("lists", "add", "thieves", "--file", "-")
+        self.assertEqual((self.behind_pipe("\n".join(users[:10]), "n", *piped), self.entries()), (1, ["c0"]))
         tried = self.nodes.redoubt(*many, "--dry-run")
         self.assertEqual((tried["with_change"]["blocked"], tried["drastic"], self.entries()), (10, True, ["c0"]))
         self.assertEqual((self.at_terminal("y", *many)[0], self.entries()), (0, users[:10]))
 
-        self.assertEqual(self.at_terminal("n", "lists", "add", "thieves", *users[:20], "--yes"), (0, ""))
+        self.assertEqual((self.behind_pipe("\n".join(users[:16]), "y", *piped), self.entries()), (0, users[:16]))
+        self.assertEqual(self.at_terminal("n", "lists", "add", "thieves", *users[:30], "--yes"), (0, ""))
         done = self.in_script("lists", "add", "thieves", *users)
         self.assertEqual((done.returncode, self.entries()), (0, users))
         self.assertIn("Warning: this is a drastic change", done.stderr)
@@ -90,6 +103,6 @@ class Trials(ImportTest):
         self.assertIn("Class weights", push(-1).stdout)
         honesty = push(3)
         self.assertIn("predict honesty", honesty.stdout)
-        self.assertIn("would stop 40 (today 0)", honesty.stderr)
+        self.assertIn("the change stops 40", honesty.stderr)
         self.assertEqual(self.at_terminal("no", "model", "push", self.folder / "own.txt", "--activate")[0], 1)
         self.assertIsNone(self.nodes.redoubt("model", "list").get("active"))

@@ -79,14 +79,15 @@ class IPDatabaseTest(ClusterTest):
             "owners": {"192.0.2.0/25": {"asn": "AS64496", "name": "Sky Cloud", "type": "hosting", "country": "US"}},
             "enterprise": {"192.0.2.0/24": {"country": {"iso_code": "NL"}, "traits": traits}},
             "anonymous": {"192.0.2.0/26": {"is_anonymous_vpn": True}, "203.0.113.0/24": {"vpn": "", "tor": "true"}},
-            "weather": {"192.0.2.0/24": {"rain": True}},
+            "weather": {"192.0.2.0/24": {"rain": True, "registered_country": {"iso_code": "US"}}},
         }
         for name, records in files.items():
             write(self.folder / f"{name}.mmdb", records, 4)
         nodes = self.nodes = self.cluster(ip_databases=[str(self.folder / f"{name}.mmdb") for name in files])
         nodes.script("up", "--no-model")
         self.assertRegex(nodes.log(1), r"owners.mmdb.*ip_provider,ip_asn,ip_hosting")
-        self.assertEqual(re.findall(r"(\w+)\.mmdb", "".join(re.findall(".*gives nothing.*", nodes.log(1)))), ["weather"])
+        useless = "".join(re.findall(".*gives nothing.*", nodes.log(1)))
+        self.assertEqual(re.findall(r"(\w+)\.mmdb", useless), ["weather"])
         page = (REPOSITORY / "docs/analyse/outside-data.md").read_text()
         nodes.ask("PUT", "/rules", json.dumps({"rules": re.search(r"(?s)```yaml\n(version: 2.*?)```", page)[1]}))
 

@@ -63,7 +63,8 @@ package struct ModelPushCommand: AdministrationCommand {
         guard !(activate && shadow) else { throw ValidationError("Give --activate or --shadow, not both.") }
         guard !trial.dryRun else {
             throw ValidationError(
-                "Leave out --dry-run and --activate: the push then only says what the model would stop.")
+                "A push has no --dry-run, because only a stored model can be tried. Without --activate it stores the "
+                    + "model, says what it would stop, and changes no decision.")
         }
     }
 

@@ -61,7 +61,7 @@ struct RetentionSetCommand: AsyncParsableCommand {
         if dryRun { return try await administration.run(count) }
         try await administration.run { cluster in
             // A script can't be asked.
-            if !yes, Terminal.canAsk {
+            if !yes, Terminal.isInteractive {
                 let counts = try await count(cluster)
                 guard counts.payments + counts.deadLetters == 0 else {
                     StandardError.line(

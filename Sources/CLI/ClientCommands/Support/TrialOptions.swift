@@ -21,7 +21,7 @@ struct TrialOptions: ParsableArguments {
         guard !yes else { return }
         if dryRun { throw FinishedTrial(trial: try await cluster.send(request.asTrial)) }
         let trial = try await cluster.reportTrial(of: request)
-        if trial?.drastic == true { StandardError.line(ChangeTrial.drasticWarning) }
+        for doubt in trial?.doubts ?? [] { StandardError.line(doubt) }
         guard Terminal.canAsk, trial?.needsConfirmation ?? true else { return }
         for warning in trial?.warnings ?? [] { StandardError.line(warning.sentence) }
         guard Terminal.confirms("Make this change?") else {
@@ -59,18 +59,27 @@ extension ClusterClient {
 }
 
 extension ChangeTrial: CommandResult {
-    fileprivate static let drasticWarning = "Warning: this is a drastic change."
+    fileprivate var needsConfirmation: Bool { !doubts.isEmpty || !warnings.isEmpty }
 
-    fileprivate var needsConfirmation: Bool { drastic || !warnings.isEmpty }
+    /// What only the trial can say. The change's receipt repeats the other warnings.
+    fileprivate var doubts: [String] {
+        var lines = drastic ? ["Warning: this is a drastic change."] : []
+        if !notTried.isEmpty {
+            lines.append(
+                "Warning: the trial has too little history for \(notTried.joined(separator: ", ")), so its numbers may "
+                    + "be far off. redoubt rules backtest counts exactly.")
+        }
+        return lines
+    }
 
     fileprivate var summary: String {
         guard payments > 0 else { return "There are no payments yet to try the change on." }
-        return "Of the latest \(payments) payments it would stop \(withChange.stopped) (today \(today.stopped)), "
-            + "and block \(withChange.blocked) of those (today \(today.blocked))."
+        return "In a trial on the latest \(payments) payments, the change stops \(withChange.stopped) and blocks "
+            + "\(withChange.blocked) of those. Without it the trial stops \(today.stopped) and blocks \(today.blocked)."
     }
 
     package var text: String {
-        ([summary] + (drastic ? [Self.drasticWarning] : []) + warnings.map(\.sentence)).joined(separator: "\n")
+        ([summary] + doubts + warnings.map(\.sentence)).joined(separator: "\n")
     }
 }
 

@@ -24,6 +24,7 @@ final class JSONSplitter {
         "object", "url", "hasmore", "count", "size", "total", "totalcount", "totalitems", "totalpages", "page", "limit",
         "offset", "next", "nextpage", "previous", "cursor", "nextcursor", "links", "meta", "pagination", "schema",
     ]
+    private static let mostArraysBeforeRows = 8
     /// Parts of keys which show that the only object of a file is a row.
     private static let rowKeyParts = [
         "amount", "price", "currency", "customer", "user", "merchant", "label", "reference", "transaction", "email",
@@ -70,8 +71,10 @@ final class JSONSplitter {
             layout = .arrays
         } else if try enterPage() {
             layout = .pages
-        } else if case let extent = try measure(), extent.lines == 0 || !extent.isWhole && !extent.isTooLong {
-            layout = .lines
+        } else {
+            let extent = try measure()
+            if extent.lines == 0 || !extent.isWhole && !extent.isTooLong { layout = .lines }
+            try reportUnreadArray(extent)
         }
     }
 
@@ -112,8 +115,9 @@ final class JSONSplitter {
 
     /// Moves to the first row of a page. False if there is no page here.
     private func enterPage() throws(TableError) -> Bool {
-        let extent = try measure()
+        let extent = try measurePage()
         guard let length = extent.array else { return false }
+        let isAlone = try isAlone(extent)
         let text = window.text[window.position...]
         guard let head = Self.members(Array(text.prefix(length)) + "]}".utf8), let list = head.last?.key else {
             return false
@@ -126,7 +130,9 @@ final class JSONSplitter {
         }
         let all = (extent.isWhole ? Self.members(Array(text.prefix(extent.bytes))) : nil) ?? head
         let others = all.filter { $0.key != list && !Self.pageKeys.contains($0.key) }
-        guard others.isEmpty || hasObjects && isWrapper(extent, keys: others.map(\.key)) else { return false }
+        // An object with further keys is no row if it is too long for one, or if it is alone and names no payment.
+        let isWrapper = extent.isTooLong || isAlone && !others.contains { Self.isRowKey($0.key) }
+        guard others.isEmpty || hasObjects && isWrapper else { return false }
         mayHaveOtherKeys = !others.isEmpty
         hasMore = head.contains { $0 == ("hasmore", "true") }
         window.line += text.prefix(length).count { $0 == 0x0A }
@@ -135,12 +141,44 @@ final class JSONSplitter {
         return true
     }
 
-    /// Whether an object with further keys is no row: it is too long for one, or it is alone and names no payment.
-    private func isWrapper(_ extent: Extent, keys: [String]) -> Bool {
-        guard !extent.isTooLong else { return true }
-        let isAlone = window.isComplete && window.text[(window.position + extent.bytes)...].allSatisfy { $0 <= 0x20 }
-        return isAlone
-            && !keys.contains { key in ["id", "ip"].contains(key) || Self.rowKeyParts.contains(where: key.contains) }
+    /// Measures an object up to the array that may hold rows. It passes arrays such as `"errors": []` and `"links": […]`.
+    private func measurePage() throws(TableError) -> Extent {
+        var extent = try measure()
+        for _ in 0..<Self.mostArraysBeforeRows {
+            let text = window.text[window.position...]
+            guard let length = extent.array, let key = Self.members(Array(text.prefix(length)) + "]}".utf8)?.last?.key
+            else { break }
+            let isEmpty = text.dropFirst(length).first { $0 > 0x20 } == UInt8(ascii: "]")
+            guard Self.pageKeys.contains(key) || isEmpty && !Self.listKeys.contains(key),
+                case let later = try measure(arraysFrom: length), later.array != nil
+            else { break }
+            extent = later
+        }
+        return extent
+    }
+
+    /// Whether only white space follows the value. It may move the window.
+    private func isAlone(_ extent: Extent) throws(TableError) -> Bool {
+        while window.text[(window.position + extent.bytes)...].allSatisfy({ $0 <= 0x20 }) {
+            guard !window.isComplete, window.available <= 2 * TableReader.maximumRowBytes else {
+                return window.isComplete
+            }
+            try window.readOn()
+        }
+        return false
+    }
+
+    private static func isRowKey(_ key: String) -> Bool {
+        ["id", "ip"].contains(key) || rowKeyParts.contains(where: key.contains)
+    }
+
+    /// The rows may lie deeper in the file's only object than a page has them.
+    private func reportUnreadArray(_ extent: Extent) throws(TableError) {
+        guard extent.isWhole, try isAlone(extent),
+            let members = Self.members(Array(window.text[window.position...].prefix(extent.bytes))),
+            !members.contains(where: { Self.isRowKey($0.key) }), members.contains(where: { $0.text.contains("[") })
+        else { return }
+        notice("\(window.path) is read as one row. If an array in it holds the rows, keep only that, for example with jq")
     }
 
     private func leavePage() throws(TableError) {
@@ -188,11 +226,12 @@ final class JSONSplitter {
     }
 
     /// Measures the value at the window's position. It reads on if need be, but not far past the longest row.
-    private func measure(depth: Int = 0) throws(TableError) -> Extent {
+    private func measure(depth: Int = 0, arraysFrom start: Int = 0) throws(TableError) -> Extent {
         while true {
             let extent = window.text.withUnsafeBufferPointer {
                 Self.measure(
-                    UnsafeBufferPointer(rebasing: $0[window.position...]), depth: depth, isLine: layout == .lines)
+                    UnsafeBufferPointer(rebasing: $0[window.position...]), depth: depth, isLine: layout == .lines,
+                    arraysFrom: start)
             }
             guard extent.bytes == window.available, !window.isComplete, !extent.isTooLong else { return extent }
             try window.readOn()
@@ -200,7 +239,7 @@ final class JSONSplitter {
     }
 
     /// - Parameter isLine: the value goes to the end of the line, or to an object that directly follows another.
-    private static func measure(_ text: UnsafeBufferPointer<UInt8>, depth: Int, isLine: Bool) -> Extent {
+    private static func measure(_ text: UnsafeBufferPointer<UInt8>, depth: Int, isLine: Bool, arraysFrom start: Int) -> Extent {
         var extent = Extent()
         var (depth, position) = (depth, 0)
         var (isInString, isEscaped) = (false, false)
@@ -217,7 +256,7 @@ final class JSONSplitter {
                 case "\"": isInString = true
                 case "{", "[":
                     if depth == 0, byte == "{", text[..<position].last(where: { $0 > 0x20 }) == 0x7D { break scan }
-                    if depth == 1, byte == "[", extent.array == nil { extent.array = position + 1 }
+                    if depth == 1, byte == "[", extent.array == nil, position >= start { extent.array = position + 1 }
                     depth += 1
                 case "}", "]", ",":
                     if depth == 0, !isLine { break scan }

@@ -89,10 +89,30 @@ extension RulePattern {
                 "capitals and small letters are equal here; begin the expression with (?-i) to tell them apart, or with "
                 + "(?i) to keep that"
         }
+        if let slip = slip(in: plain, isAddress: subject.isAddress) { return slip }
         guard subject.type == .text, !subject.isAddress,
-            let sign = [#"\w"#, #"\W"#, #"\b"#, #"\B"#].first(where: { plain.contains($0) })
+            let sign = [#"\w"#, #"\W"#, #"\b"#, #"\B"#, "[^a-z", "[^A-Z"].first(where: { plain.contains($0) })
         else { return nil }
         return #"\#(sign) knows only the letters of ASCII, so not the é of José; \p{L} stands for all letters"#
+    }
+
+    /// Mistakes that are valid syntax.
+    private func slip(in plain: String, isAddress: Bool) -> String? {
+        if plain.contains("{,") { return "{,n} is ordinary text here; write {0,n}" }
+        if ["", "x", "0", " \n-"].allSatisfy({ occurs(in: ArraySlice($0.utf8)) }) {
+            return "this expression matches every text, because all its parts may be empty; use + or anchor it with ^ and $"
+        }
+        let classes = plain.replacing(#"\["#, with: "").split(separator: "[", omittingEmptySubsequences: false)
+        let words = classes.dropFirst().map { $0.prefix { $0 != "]" }.split(separator: "|") }
+        if words.contains(where: { $0.count > 1 && $0.allSatisfy { $0.count > 1 && $0.allSatisfy(\.isLetter) } }) {
+            return "[…] matches one character; write (…|…) to choose between words"
+        }
+        guard isAddress else { return nil }
+        let outside = classes.enumerated().flatMap { $0 == 0 ? $1 : $1.drop { $0 != "]" } }
+        let hasBareDot = outside.indices.dropFirst().dropLast().contains { index in
+            outside[index] == "." && outside[index - 1] != "\\" && outside[index + 1].isLetter
+        }
+        return hasBareDot ? #"a dot matches any character; write \. for the dot of a domain"# : nil
     }
 
     /// Whether it has a class with capitals and no small letters, or one that names a case.

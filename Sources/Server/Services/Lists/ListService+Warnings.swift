@@ -10,8 +10,19 @@ extension ListService {
         switch kind {
         case .ip: placeholderWarnings(amongRanges: entries)
         case .domain: Self.suffixWarnings(among: entries)
+        case .id: Self.networkWarnings(among: entries)
         default: []
         }
+    }
+
+    /// Published lists of networks write "AS64496". Other ids may look the same, so the entries stay as they are.
+    private static func networkWarnings(among entries: [String]) -> [RuleWarning] {
+        let hasLetters = { (entry: String) in entry.prefix(2).uppercased() == "AS" }
+        guard entries.allSatisfy({ UInt32($0.dropFirst(hasLetters($0) ? 2 : 0)) != nil }),
+            let index = entries.firstIndex(where: hasLetters)
+        else { return [] }
+        let detail = "\"\(entries[index])\" does not match ip_asn, which is the network's number without AS"
+        return [RuleWarning(line: index + 1, column: nil, detail: detail)]
     }
 
     /// An entry matches its subdomains too. Below a public suffix those belong to unrelated people.

@@ -16,7 +16,7 @@ extension RegistryService {
             throw Self.error(refusal, of: change)
         }
         let payments = try await coordinator.query(.linearizable) {
-            try await $0.recentPayments(atLeast: $1, deadline: $2)
+            try await $0.trialPayments(atLeast: $1, deadline: $2)
         }
         let result = await besideDecisions { [changed, sealer] in
             Result { try payments.trial(of: changed, beside: today, sealer: sealer) }

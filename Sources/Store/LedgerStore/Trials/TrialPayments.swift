@@ -3,7 +3,7 @@ import Postgres
 package import Raft
 
 /// The latest events, with as much of their past as a trial has time for.
-package struct RecentPayments: Sendable {
+package struct TrialPayments: Sendable {
     /// A trial judges this many events.
     package static let tried = 1_000
     /// The events before those, of all customers. They fill the short windows of merchants, devices and counters.
@@ -15,6 +15,12 @@ package struct RecentPayments: Sendable {
 
     /// Oldest first. The last ones are tried.
     let all: [SettledPayment]
+
+    /// Where the events begin among which none is left out. Nil if the store has no earlier ones.
+    var startOfUnbrokenEvents: Int? {
+        let start = all.count - Self.tried - Self.preceding
+        return start >= 0 ? start : nil
+    }
 
     package init(oldestFirst all: [SettledPayment]) { self.all = all }
 
@@ -52,10 +58,10 @@ package struct RecentPayments: Sendable {
 }
 
 extension LedgerStore {
-    package func recentPayments(atLeast: LogIndex, deadline: ContinuousClock.Instant) async throws -> RecentPayments {
+    package func trialPayments(atLeast: LogIndex, deadline: ContinuousClock.Instant) async throws -> TrialPayments {
         try await read(atLeast: atLeast, deadline: deadline) { connection in
             let applied = try connection.query("SELECT applied_index FROM ledger").index(0, 0)
-            return (try RecentPayments(connection), applied)
+            return (try TrialPayments(connection), applied)
         }
     }
 }

@@ -7,8 +7,9 @@ package import Security
 
 /// A backtest is exact, because it replays all history, and so takes minutes. A trial must answer while a person waits. It
 /// builds profiles and counters from the recent payments alone, and judges the latest ones twice: by today's registry and
-/// by the changed one. Both sides lack the same history, so their difference comes from the change.
-extension RecentPayments {
+/// by the changed one. Both sides lack the same history, so their difference comes from the change. Where a changed rule
+/// reads that missing history, the trial says so.
+extension TrialPayments {
     /// A change is drastic if it is stricter for one payment in so many. Ordinary rules stop about one in 200.
     private static let drasticOneIn = 50
     /// Fewer payments than this may be one fraudster's.
@@ -34,7 +35,19 @@ extension RecentPayments {
         let stopsMany = trial.stricter >= Self.leastEvidence && trial.stricter * Self.drasticOneIn >= trial.payments
         let endsProtection = trial.today.stopped >= Self.leastEvidence && trial.withChange.stopped == 0
         trial.drastic = stopsMany || endsProtection
+        trial.notTried = valuesWithoutHistory(in: changed.program, beside: today.program, events)
         return trial
+    }
+
+    private func valuesWithoutHistory(
+        in changed: RuleProgram, beside today: RuleProgram, _ events: [PaymentEvent]
+    ) -> [String] {
+        guard let start = startOfUnbrokenEvents, let rules = try? BacktestedRule.all(in: changed, against: today) else {
+            return []
+        }
+        let covered = events[events.count - Self.tried].occurredAtMicroseconds - events[start].occurredAtMicroseconds
+        let deciding = rules.map(\.rule).filter { $0.mode == .live }
+        return changed.sharedValues(ofRules: Set(deciding.map(\.id)), olderThanMicroseconds: covered)
     }
 
     /// Profiles count the stored decisions, so that both sides meet the same customers.
