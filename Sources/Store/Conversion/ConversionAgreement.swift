@@ -67,6 +67,8 @@ package final class ConversionAgreement: Sendable {
         _ start: ConversionStart, savingIn directory: String, checkpoints: String, progress: (String) -> Void
     ) throws -> LogIndex {
         let end = try followLog(from: start, progress)
+        // This node takes no payments until it has finished, so the first member that has finished must lead.
+        try blockUntilDone { [replica] in await replica.setMayLead(false, because: .content) }
         var state = try rebuild(end.state, savingIn: directory, progress)
         try LedgerCheckpoint(
             savingRecordsOf: &state, in: checkpoints, clusterID: end.clusterID, term: end.term,

@@ -190,6 +190,20 @@ class Stored(ClusterTest):
         for node in NODES:
             eventually("the compaction", lambda node=node: cluster.ask("GET", "/cluster", node=node)["first_index"] > 1)
 
+    def test_a_leader_that_cannot_finish_its_conversion_hands_over(self):
+        cluster = self.open(RELEASES / "0.3.0")
+        cluster.shell("make_keys; make_tokens; for node in 1 2 3; do write_node_configuration $node; done")
+        for node in (2, 3):
+            with (cluster.home / f"node-{node}/node.yaml").open("a") as file:
+                file.write("--- # Node 1 wins the election.\nraft: {election_milliseconds: 10000}\n")
+        cluster.shell("stop_postgres 1; for node in 1 2 3; do start_node $node; done")
+        eventually("the wait of node 1", lambda: "It waits for PostgreSQL" in cluster.log(1))
+        cluster.shell("wait_ready 2 3")
+        self.assertNotEqual(cluster.ask("GET", "/cluster", node=2)["leader"], 1)
+        self.assertNotIn(FINISHED, cluster.log(1))
+        cluster.script("up", "--no-sample")
+        self.check_decisions(cluster)
+
     def count(self, cluster, text):
         """How often a node has reached this step, or the end."""
         return sum(cluster.log(node).count(words) for node in NODES for words in (text, FINISHED))
