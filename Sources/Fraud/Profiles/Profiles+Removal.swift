@@ -54,7 +54,7 @@ extension Profiles {
     }
 
     /// An erasure has a merchant's key if its customer has received transfers. That profile shows them.
-    private mutating func erase(payee: UInt64) {
+    package mutating func erase(payee: UInt64) {
         let key = RecordKey(.merchant, payee)
         guard records.read(key, { $0.merchant != nil }) else { return }
         records.update(key) { record, _ in record.merchant = nil }

@@ -196,6 +196,7 @@ package final class Restore {
                     request: erasure.request, userKeys: erasure.userKeys, payments: erasure.payments,
                     unread: []))
             try apply([LogEntry(index: state.applied.next, term: term, kind: .command, payload: command.encode())])
+            state.erasePayees(erasure.userKeys)
         }
         try waitForDatabase()
     }

@@ -65,8 +65,8 @@ final class BackedUpCluster {
     }
 
     /// Erases the customer of the payment with this number.
-    func erase(_ number: Int) throws {
-        let keys = [history.blindIndex.index("u\(number)", in: .user)]
+    func erase(_ number: Int, payee: UInt64? = nil) throws {
+        let keys = [history.blindIndex.index("u\(number)", in: .user)] + [payee].compactMap(\.self)
         try history.make(PrivacyChange.erase(request: UInt64(100 + number), userKeys: keys, payments: 1, unread: []))
         let erasure = try #require(history.state.privacy.erasures.last)
         try archive.record(erasure, keys: KeyRing(testKey))
@@ -107,6 +107,13 @@ final class BackedUpCluster {
 
     func refusal(_ goal: RestoreGoal = .latest) -> String {
         #expect(throws: BackupError.self) { try plan(goal) }?.description ?? ""
+    }
+
+    func hasMerchant(_ key: UInt64, afterRestoring plan: RestorePlan) async throws -> Bool {
+        let database = try Restore.scratchDatabase(try SharedPostgres.get().makeDatabase())
+        return try await onOwnThread("restore") {
+            try Restore.run(plan, into: database, keys: KeyRing(testKey)) { _ in }.1.profiles[merchant: key] != nil
+        }
     }
 
     func restore(_ plan: RestorePlan) async throws -> (report: RestoreReport, holds: [String]) {

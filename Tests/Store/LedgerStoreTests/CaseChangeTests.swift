@@ -24,7 +24,7 @@ private struct PlainCase: Equatable {
     var members: [CaseMember]
 }
 
-/// The cases that docs/analyse/alerts.md describes, from nothing and without the store's code.
+/// The cases that docs/internals/alerts.md describes, from nothing and without the store's code.
 private func plainCases(_ payments: [PlainPayment], capacity: Int) -> [PlainCase] {
     let alerts = Array(payments.indices.filter { payments[$0].isAlert }.suffix(capacity))
     func runs(by key: (PlainPayment) -> String) -> [[Int]] {

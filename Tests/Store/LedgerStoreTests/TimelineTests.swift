@@ -46,6 +46,18 @@ import Testing
         try cluster.archive.prune(BackupRetention(), nowMicroseconds: cluster.now)
     }
 
+    @Test func `a restore to before the upgrade brings back no erased payee`() async throws {
+        let cluster = try BackedUpCluster(version: .v0_4)
+        try await cluster.backUp(paying: 2)
+        let early = cluster.last
+        let payee = cluster.history.blindIndex.merchant(name: "m1")
+        #expect(try await cluster.hasMerchant(payee, afterRestoring: cluster.plan()))
+        try cluster.history.make(VersionChange(to: .v0_5))
+        try cluster.erase(1, payee: payee)
+        try cluster.ship()
+        #expect(try await !cluster.hasMerchant(payee, afterRestoring: cluster.plan(.entry(early))))
+    }
+
     @Test func `a restore takes the recovered timeline, without what only the lost members did`() async throws {
         let lost = try BackedUpCluster()
         try await lost.backUp(paying: 3)

@@ -162,6 +162,19 @@ import Testing
         #expect(found.contains(user) && !found.contains(other))
     }
 
+    @Test func `is found in Avro without its schema`() {
+        var random = SeededRandom(seed: 2)
+        for _ in 0..<500 {
+            let user =
+                String(repeating: "é", count: random.below(2)) + String(repeating: "a", count: 1 + random.below(200))
+            let twice = 2 * user.utf8.count
+            let length = twice < 0x80 ? [UInt8(twice)] : [UInt8(twice & 0x7F | 0x80), UInt8(twice >> 7)]
+            let noise = (0..<2).map { _ in (0..<random.below(20)).map { _ in UInt8(random.below(256)) } }
+            #expect(DeadLetter.avroStrings(in: noise[0] + length + user.utf8 + noise[1]).contains(user))
+        }
+        #expect(DeadLetter.avroStrings(in: [8] + "adam".utf8) == ["adam"])
+    }
+
     @Test func `is found whatever follows`() {
         var random = SeededRandom(seed: 1)
         let letters = Array(#"a1"\ ,:{}é"#.utf8)

@@ -158,7 +158,13 @@ class AvroTest(ClusterTest):
         self.assertEqual([letter["reason"] for letter in letters], reasons)
         self.assertEqual(json.loads(letters[3]["content"]["value"])["after"]["customer"], "eve")
         nodes.ask("POST", "/users/eve/erasure")
-        self.assertNotIn("invalid_fields", [letter["reason"] for letter in self.letters()])
+        self.assertEqual([letter["reason"] for letter in self.letters()], reasons[:2])
+        # No schema has read this letter, and only its length sets the id apart from the bytes around it.
+        user = "0b5c1c7e-52a1-4a0e-9d55-6f2f8e0c7a11"
+        self.send(header(77) + avro(1, id=7, customer=user))
+        eventually("the letter", lambda: len(self.letters()) == 3)
+        nodes.ask("POST", f"/users/{user}/erasure")
+        self.assertEqual(len(self.letters()), 2)
 
     def test_letters_are_replayed_with_a_schema_from_a_file(self):
         nodes = self.nodes = self.cluster()

@@ -4,16 +4,28 @@ import FoundationEssentials
 package import Security
 
 extension DeadLetter {
+    /// The encodings in which a customer's id is looked for. Each has those before it. All nodes must erase the same
+    /// letters, so an erasure searches as the version in which it was made.
+    package enum Search: Comparable, Sendable {
+        case utf8
+        /// UTF-16 and UTF-32, since version 0.3.
+        case wideEncodings
+        /// Since version 0.5.
+        case avroStrings
+    }
+
+    /// The reasons of letters that may hold Avro which no schema has turned into JSON.
+    private static let binaryReasons = ["unknown_schema", "binary_format"]
+    private static let longestAvroID = 256
+
     /// Whether it is a record of this user, as far as anybody can know of a record that could not be read.
     ///
     /// The record's key or its `user_id` decides. If it has no `user_id`, any text or word in it may be the id.
-    ///
-    /// - Parameter readsUTF16: false for an erasure of version 0.2.
     package func concerns(
         _ userKeys: [UInt64], in partition: StreamPartition, _ sealer: Sealer, _ blindIndex: BlindIndex,
-        readsUTF16: Bool = true
+        search: Search = .avroStrings
     ) -> Bool {
-        users(in: partition, sealer, blindIndex, readsUTF16: readsUTF16).contains(where: userKeys.contains)
+        users(in: partition, sealer, blindIndex, search: search).contains(where: userKeys.contains)
     }
 
     /// How a record without a customer, such as an outcome or a label, names its payment.
@@ -37,7 +49,7 @@ extension DeadLetter {
 
     /// The keyed hashes of all ids that may be its user's.
     func users(
-        in partition: StreamPartition, _ sealer: Sealer, _ blindIndex: BlindIndex, readsUTF16: Bool = true
+        in partition: StreamPartition, _ sealer: Sealer, _ blindIndex: BlindIndex, search: Search = .avroStrings
     ) -> [UInt64] {
         if let transactionID {
             let plain = try? sealer.open(content, associatedData: transactionID.withBigEndianBytes(Array.init))
@@ -49,8 +61,27 @@ extension DeadLetter {
         }
         // An envelope has the hash as its key.
         let hash = record.key.flatMap { $0.count == 16 ? UInt64(String(decoding: $0, as: UTF8.self), radix: 16) : nil }
-        let texts = record.possibleUsers(readsUTF16: readsUTF16)
+        var texts = record.possibleUsers(readsUTF16: search >= .wideEncodings)
+        if search >= .avroStrings, Self.binaryReasons.contains(reason) {
+            texts += [record.key, record.value].flatMap { Self.avroStrings(in: $0 ?? []) }
+        }
         return (hash.map { [$0] } ?? []) + texts.map { blindIndex.index($0.inNormalForm, in: .user) }
+    }
+
+    /// Without the schema, a string is any text that follows its own length. Avro writes twice the length, in seven bits
+    /// a byte.
+    package static func avroStrings(in bytes: [UInt8]) -> [String] {
+        bytes.indices.compactMap { index in
+            let hasTwoBytes = bytes[index] >= 0x80 && index + 1 < bytes.count
+            let written = Int(bytes[index] & 0x7F) + (hasTwoBytes ? Int(bytes[index + 1]) << 7 : 0)
+            let start = index + (hasTwoBytes ? 2 : 1)
+            let length = written / 2
+            guard written.isMultiple(of: 2), 1...longestAvroID ~= length, start + length <= bytes.count else {
+                return nil
+            }
+            let text = bytes[start..<start + length]
+            return text.allSatisfy { $0 >= 0x20 } ? String(validating: text, as: UTF8.self) : nil
+        }
     }
 
     /// The text of UTF-16 or UTF-32 that has a byte order mark or begins with ASCII; nil for other bytes.

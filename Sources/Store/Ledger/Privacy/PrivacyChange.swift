@@ -159,3 +159,11 @@ extension ByteReader {
         return keys
     }
 }
+
+extension LedgerState {
+    /// For a restore to an entry of version 0.4, whose erasures keep a payee's profile. Only a node without other members
+    /// may change its state beside the log.
+    package mutating func erasePayees(_ keys: [UInt64]) {
+        for key in keys { profiles.erase(payee: key) }
+    }
+}

@@ -32,16 +32,18 @@ extension LedgerStore {
 /// the user's own references. Other references matter only for the few letters that seem to be the user's.
 struct UserLetters {
     private let userKeys: [UInt64]
-    private let readsUTF16: Bool
+    private let search: DeadLetter.Search
     private let links: LinkReader
     private let connection: PostgresConnection
     /// Nil until a letter has a reference.
     private var ownReferences: Set<UInt128>?
 
-    /// - Parameter readsUTF16: see `DeadLetter.concerns`.
-    init(of userKeys: [UInt64], readsUTF16: Bool = true, _ links: LinkReader, _ connection: PostgresConnection) {
+    init(
+        of userKeys: [UInt64], search: DeadLetter.Search = .avroStrings, _ links: LinkReader,
+        _ connection: PostgresConnection
+    ) {
         self.userKeys = userKeys
-        self.readsUTF16 = readsUTF16
+        self.search = search
         self.links = links
         self.connection = connection
     }
@@ -74,7 +76,7 @@ struct UserLetters {
             let isSuspected =
                 names.compactMap { owners[$0] }.first.map(userKeys.contains)
                 ?? stored.letter.concerns(
-                    userKeys, in: stored.partition, links.sealer, links.blindIndex, readsUTF16: readsUTF16)
+                    userKeys, in: stored.partition, links.sealer, links.blindIndex, search: search)
             guard isSuspected else { return nil }
             let unknown = names.prefix { owners[$0] == nil }
             return SuspectedLetter(stored: stored, foreignReferences: unknown.filter { TransactionID($0) == nil })

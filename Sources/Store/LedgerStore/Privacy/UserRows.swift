@@ -60,7 +60,9 @@ extension PostgresConnection {
         _ userKeys: [UInt64], inFirstForm isFirstForm: Bool, _ links: inout LinkReader
     ) throws(PostgresError) -> Int {
         // Dead letters come first, because some name only a payment.
-        var letters = UserLetters(of: userKeys, readsUTF16: !isFirstForm, links, self)
+        let readsAvro = try LedgerSchema.foundVersion(self) >= ClusterVersion.v0_5.version(of: .schema)
+        let search: DeadLetter.Search = isFirstForm ? .utf8 : readsAvro ? .avroStrings : .wideEncodings
+        var letters = UserLetters(of: userKeys, search: search, links, self)
         try letters.deleteAll()
         var deleted = 0
         while true {

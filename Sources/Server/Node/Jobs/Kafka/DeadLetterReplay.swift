@@ -23,7 +23,7 @@ struct DeadLetterReplay {
     /// One for each letter.
     private var results: [LetterReplayAnswer.Group] = []
     /// What the letters hold, with their indexes in `results`.
-    private var payments: [(index: Int, payment: SubmittedTransaction)] = []
+    private var payments: [(index: Int, payment: SubmittedTransaction, time: Int64)] = []
     private var reports: [(index: Int, reading: RecordReading)] = []
 
     init(_ coordinator: Coordinator, _ kafka: StreamConfiguration, author: Author) {
@@ -48,8 +48,8 @@ struct DeadLetterReplay {
         let page = try await coordinator.kafka.deadLetters(after: position, limit: Self.pageSize)
         let letters = page.records.filter { topic == nil || $0.partition.topic == topic }
         results = letters.map { LetterReplayAnswer.Group(firstPosition: "\($0.position)") }
-        let deleted = DeletedPayments(state.privacy, since: .min, at: coordinator.clock.now)
-        for (index, letter) in letters.enumerated() { try await read(letter, at: index, state, deleted) }
+        for (index, letter) in letters.enumerated() { try await read(letter, at: index, state) }
+        try await dropErasedPayments()
         if !isDryRun {
             try await submitPayments()
             try await submitReports()
@@ -73,7 +73,7 @@ struct DeadLetterReplay {
     // MARK: Reading
 
     private mutating func read(
-        _ letter: DeadLetterView, at index: Int, _ state: ControlState, _ deleted: DeletedPayments
+        _ letter: DeadLetterView, at index: Int, _ state: ControlState
     ) async throws(BackendError) {
         guard case .raw(let content) = letter.content else {
             return fail(index, letter.letter.reason, "it contradicts a stored payment, and its record was not kept")
@@ -105,14 +105,7 @@ struct DeadLetterReplay {
                 let created = letter.createdAtMicroseconds
                 let written = min(created, RecordDecoder.time(of: record, readAt: created) ?? created)
                 let time = payment.mayBeUpdate ? min(written, payment.transaction.occurredAtMicroseconds) : written
-                let references = ReferenceKeys(of: payment.transaction, coordinator.blindIndex)
-                // An erasure misses a letter in which a wrong mapping has found another customer, and a later change
-                // of the row.
-                if deleted.contains(paymentOf: userKey(of: payment), references: references, at: time) {
-                    results[index].status = .erased
-                } else {
-                    payments.append((index, payment))
-                }
+                payments.append((index, payment, time))
             case .outcome(let report, let name, _): reports.append((index, .outcome(report, of: name)))
             case .label(let label, let name): reports.append((index, .label(label, of: name)))
             case .skipped: results[index].status = .skipped
@@ -120,6 +113,20 @@ struct DeadLetterReplay {
         } catch {
             fail(index, error)
         }
+    }
+
+    /// An erasure misses a letter in which a wrong mapping has found another customer, and a later change of the row. It
+    /// may also have come while the letters waited for their schemas.
+    private mutating func dropErasedPayments() async throws(BackendError) {
+        let privacy = try await coordinator.control(.linearizable).privacy
+        let deleted = DeletedPayments(privacy, since: .min, at: coordinator.clock.now)
+        for (index, payment, time) in payments {
+            let references = ReferenceKeys(of: payment.transaction, coordinator.blindIndex)
+            if deleted.contains(paymentOf: userKey(of: payment), references: references, at: time) {
+                results[index].status = .erased
+            }
+        }
+        payments = payments.filter { results[$0.index].status != .erased }
     }
 
     private func userKey(of payment: SubmittedTransaction) -> UInt64 {
