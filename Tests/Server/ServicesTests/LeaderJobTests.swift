@@ -1,3 +1,4 @@
+import API
 import Basics
 import Coordinator
 import Detection
@@ -106,6 +107,21 @@ import Testing
         shift.add(day / 2, ordering: .relaxed)
         _ = try await job.step()
         #expect(try await late.storedCount() == 0)
+    }
+
+    @Test func `an allowance can be ended after retention has deleted its payment`() async throws {
+        try await shop.importing([try shop.payment(0, amount: 9, daysAgo: 31)], as: "old")
+        let id = ImportingShop.id(0)
+        let allowances = shop.coordinator.allowances
+        let payment = try #require(try await shop.coordinator.payments.transaction(id, consistency: .linearizable))
+        _ = try await allowances.allow(customerOf: payment, days: 90, reason: nil, by: Author("ada"))
+        _ = try await shop.coordinator.privacy.setRetention(
+            RetentionPolicy(days: 30, fraudDays: 30, legitimateDays: 30), author: "ada")
+        try await shop.node.settle()
+        var job = RetentionJob(shop.jobs)
+        while try await shop.storedCount() > 0 { _ = try await job.step() }
+        #expect(try await allowances.end(restingOn: id, by: Author("ada")).changed)
+        await #expect(throws: BackendError.self) { try await allowances.end(restingOn: id, by: Author("ada")) }
     }
 
     @Test func `retention deletes two rows without a rest for each payment that comes`() async throws {

@@ -88,6 +88,20 @@ import Testing
         }
     }
 
+    @Test func `an allowance that a label has ended is removed before the next entry`() throws {
+        let node = leader()
+        node.pay(1)
+        let key = desk.group(1).records[0].userKey
+        let allowance = RegistryChange.addToList(
+            name: Allowances.list, values: [ListedValue(key: key, keys: [key], sealed: [1])],
+            details: ListEntryDetails(until: .max - 1))
+        node.submit(.change(author: "ada", allowance))
+        let fraud = ProposedLabel(
+            id: TransactionID(rawValue: 1), verdict: .fraud, source: "bank", labelledAtMicroseconds: 1)
+        let found = try entries(of: [.groups([desk.group(2)]), .labels([fraud]), batch(from: 10)], at: node)
+        #expect(Array(found.prefix(2)) == ["1 payments, 1 reports", "other"])
+    }
+
     @Test(arguments: [(20, 2), (41, 1)])
     func `a second entry of batches is judged while the first commits`(least: Int, entries: Int) {
         let node = leader { ($0.recordsOfSecondEntry, $0.recordsPerEntry) = (least, 20) }

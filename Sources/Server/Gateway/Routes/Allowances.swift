@@ -42,11 +42,14 @@ extension Responder {
     }
 
     fileprivate func endAllowance(_ request: Request) async throws -> Reply {
-        let payment = try await namedPayment(request)
-        note("end the allowance of the customer of \(payment.id)", request)
+        let id = try await transactionID(request)
+        let payment = try await services.payments.transaction(id, consistency: .linearizable)
+        if let payment { request.notes?.name(.user, [payment.customer]) }
+        note("end the allowance of the customer of \(id)", request)
         return try .json(
             try await write(request, isRepeatable: true) { () async throws(BackendError) in
-                try await services.allowances.end(forCustomerOf: payment, by: request.author)
+                guard let payment else { return try await services.allowances.end(restingOn: id, by: request.author) }
+                return try await services.allowances.end(forCustomerOf: payment, by: request.author)
             })
     }
 

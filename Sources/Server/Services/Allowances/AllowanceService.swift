@@ -2,7 +2,7 @@ public import API
 import Basics
 public import Coordinator
 import Detection
-import Ledger
+public import Ledger
 import LedgerStore
 import Security
 
@@ -58,6 +58,15 @@ public struct AllowanceService: LedgerService {
         -> ChangeReceipt
     {
         try await coordinator.registry.change(.endAllowance(key(ofCustomerOf: payment)), author: author)
+    }
+
+    /// For a payment that retention has deleted.
+    public func end(restingOn id: TransactionID, by author: Author) async throws(BackendError) -> ChangeReceipt {
+        let list = try await coordinator.registry.current(.linearizable).registry.allowances
+        guard let key = list?.key(ofEntryWith: Allowances.key(ofPayment: id.rawValue)) else {
+            throw .notFound(what: "transaction \(id)")
+        }
+        return try await coordinator.registry.change(.endAllowance(key), author: author)
     }
 
     // MARK: Following verdicts

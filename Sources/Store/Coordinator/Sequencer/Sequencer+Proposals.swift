@@ -20,6 +20,8 @@ extension Sequencer {
             guard !isHeld(), millisecondsToGather == nil else { return }
             queue.giveTurn(at: clock.monotonic(), holdsBulk: isHeldByPostgres())
             try takeNext(term: term)
+            // A label in that entry may have ended an allowance.
+            if state.registry.hasRevokedEntries { try removeEndedEntries(term: term) }
         }
     }
 
@@ -54,9 +56,12 @@ extension Sequencer {
     /// Removes the entries of lists, the revocations and the requests whose end has come, before the next payments are
     /// judged. A new leader does what the one before it has not.
     private func removeEndedEntries(term: Term) throws {
-        while speculations.count < limits.entriesAhead, mayExpire() {
+        while speculations.count < limits.entriesAhead {
+            // A revoked entry ends at time zero, which needs no clock.
+            let time = mayExpire() ? now : 0
             let change: (any Change)? =
-                state.control.hasEndedAccess(at: now) ? AccessChange.expire : state.registry.removalOfEnded(at: now)
+                time > 0 && state.control.hasEndedAccess(at: time)
+                ? AccessChange.expire : state.registry.removalOfEnded(at: time)
             guard let change else { return }
             let taken = try takeOwn(change)
             guard taken.command != nil else { return }

@@ -64,3 +64,9 @@ extension DetectionRegistry {
         noteFirstEnd()
     }
 }
+
+extension DetectionRegistry.ValueList {
+    package func key(ofEntryWith number: UInt64) -> UInt64? {
+        values.values.first { $0.value.keys.contains(number) }?.value.key
+    }
+}

@@ -48,6 +48,9 @@ extension DetectionRegistry {
         return nil
     }
 
+    /// Whether a label or an erasure has ended an entry that is not removed yet.
+    package var hasRevokedEntries: Bool { firstEnd <= 0 }
+
     mutating func noteFirstEnd() {
         firstEnd = lists.values.lazy.map(\.values.firstEnd).min() ?? .max
     }
