@@ -41,7 +41,8 @@ export async function confirmByTrial(method, path, body) {
     const warnings = trial.warnings.map(({ detail }) => `Warning: ${detail}.`)
     if (trial.not_tried.length) {
       const names = trial.not_tried.join(', ')
-      warnings.push(`The trial has too little history for ${names}, so its numbers may be far off. A backtest counts exactly.`)
+      const advice = 'A backtest counts exactly.'
+      warnings.push(`The trial has too little history for ${names}, so its numbers may be far off. ${advice}`)
     }
     if (!trial.drastic && !warnings.length) return text
     const title = trial.drastic ? 'This is a drastic change' : 'Is this what you mean?'

@@ -95,7 +95,7 @@ paths:
       description: >-
         All conditions must hold. After an upgrade or a snapshot a node links its older payments in the background. A page that needs
         payments which are not linked yet is a 503. With contains, field, label, rule, kind, country, network, currency or an
-        amount the node scans for up to three seconds, so a page may be short or empty and still have a next_cursor.
+        amount the node scans for up to two seconds, so a page may be short or empty and still have a next_cursor.
       parameters:
         - name: user_id
           in: query
@@ -423,8 +423,7 @@ paths:
       description: >-
         An outcome is final. A further report with the same outcome may add a code, a provider_reference or fields that
         are missing. Another value is a 409 of the type urn:redoubt:problem:outcome-differs that names the field. A
-        provider_reference of another transaction is a 409 of the type urn:redoubt:problem:reference-reused. Also a 409
-        for provider_reference and fields until the upgrade to 0.4 is finished.
+        provider_reference of another transaction is a 409 of the type urn:redoubt:problem:reference-reused.
       parameters:
         - $ref: "#/components/parameters/TransactionID"
         - $ref: "#/components/parameters/IdempotencyKey"
@@ -490,14 +489,13 @@ paths:
         occurred_at, or a label with labelled_at and a transaction_id or reference. At most 4,096 lines and 8 MiB. All
         lines are taken or none, and a repetition changes nothing. Send the next request after the answer, to keep the
         order. A transaction without an outcome went through, unless its
-        `course` is stopped, waiting or declined. The first two are a 409 until the upgrade to 0.4 is finished.
+        `course` is stopped, waiting or declined.
         While an import is being undone, the answer is 409 undo-under-way.
       parameters:
         - name: name
           in: query
           description: >-
-            Requests with one name are one import, which can be undone. By default `unnamed-` and the day. A 409 until the
-            upgrade to 0.4 is finished.
+            Requests with one name are one import, which can be undone. By default `unnamed-` and the day.
           schema: { $ref: "#/components/schemas/ImportName" }
         - $ref: "#/components/parameters/IdempotencyKey"
       requestBody:
@@ -523,7 +521,7 @@ paths:
                   unknown_labels: { type: integer, description: Labels of payments that the cluster does not have. }
                   warnings: { $ref: "#/components/schemas/FieldWarnings" }
                   log_index: { type: integer }
-                  name: { type: string, description: The import's. Absent until the upgrade to 0.4 is finished. }
+                  name: { type: string, description: The import's. }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
@@ -836,7 +834,7 @@ paths:
       summary: Gives each month's authorised money, fraud losses and money stopped, with each rule's part. Role viewer.
       description: >-
         Months go by occurred_at, in UTC. The read is linearizable, and needs this node's own PostgreSQL. The answer is 503
-        while the node is still counting, as after an upgrade, and 409 until the upgrade to 0.4 is finished.
+        while the node is still counting, as after an upgrade.
       parameters:
         - { name: from, in: query, description: "The first month, such as 2026-01.", schema: { type: string } }
         - { name: to, in: query, description: The last month., schema: { type: string } }
@@ -1111,7 +1109,7 @@ paths:
       tags: [rules]
       operationId: startSuggestions
       summary: Searches this node's history for rules against the frauds that got through. Role supervisor.
-      description: A node runs one search at a time. It answers 409 until the upgrade to 0.3 is finished.
+      description: A node runs one search at a time.
       parameters:
         - $ref: "#/components/parameters/IdempotencyKey"
         - { name: from, in: query, description: Payments accepted from then on., schema: { type: string, format: date-time } }
@@ -1696,7 +1694,7 @@ paths:
                 type: object
                 required: [active, placeholders]
                 properties:
-                  active: { type: boolean, description: False until the upgrade to 0.4 is finished. }
+                  active: { type: boolean, description: Always true. }
                   placeholders:
                     type: array
                     items:
@@ -2217,8 +2215,7 @@ paths:
       operationId: listCases
       summary: Lists alerts that belong together as one item each. Role viewer.
       description: >-
-        `state` and `assignee` are those of the case. One of its alerts must meet all other conditions. Cases are a 409
-        until the upgrade to 0.3 is finished.
+        `state` and `assignee` are those of the case. One of its alerts must meet all other conditions.
       parameters:
         - { name: sort, in: query, schema: { enum: [newest, oldest, score, expected_loss], default: newest } }
         - name: single_blocks
@@ -2734,7 +2731,7 @@ paths:
                 alerts_per_thousand: { type: number, minimum: 0, maximum: 1000, description: Of 1,000 payments. }
                 alerts_per_day: { type: number, minimum: 0, maximum: 1000000 }
                 thresholds: { type: boolean, description: "True: the active model's threshold chooses the alerts." }
-                ranking: { enum: [expected_loss, probability], description: Needs a cluster of version 0.4. }
+                ranking: { enum: [expected_loss, probability] }
       responses:
         "200": { $ref: "#/components/responses/Changed" }
         "202": { $ref: "#/components/responses/Pending" }
@@ -3632,7 +3629,7 @@ paths:
       operationId: replayDeadLetters
       summary: Reads the next hundred dead letters again, with this node's mappings. Role operator.
       description: >-
-        Letters that fail stay, and the others are deleted. Nothing counts twice. Needs version 0.4.
+        Letters that fail stay, and the others are deleted. Nothing counts twice.
       parameters:
         - $ref: "#/components/parameters/IdempotencyKey"
       requestBody:
@@ -3939,8 +3936,8 @@ paths:
                 type: object
                 required: [from, to]
                 properties:
-                  from: { type: string, examples: ["0.1"] }
-                  to: { type: string, examples: ["0.2"] }
+                  from: { type: string, examples: ["0.4"] }
+                  to: { type: string, examples: ["0.5"] }
                   index: { type: integer, description: The new version counts from this log entry on. }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
@@ -3998,7 +3995,7 @@ paths:
                   full: { $ref: "#/components/schemas/BackupJob" }
                   test: { $ref: "#/components/schemas/BackupJob" }
                   prune_failure: { type: string, description: Why old files were not deleted or renewed the last time. }
-                  timeline: { type: string, description: The identity of the cluster's history. From version 0.4 on. }
+                  timeline: { type: string, description: The identity of the cluster's history. }
                   unconfirmed_since:
                     type: string
                     format: date-time
@@ -4803,7 +4800,7 @@ components:
           maxLength: 128
           description: >-
             The id at your payment provider, not in the form of a transaction_id. It names the transaction wherever a
-            reference does, and no other transaction may have it as either. A 409 until an upgrade from 0.3 is finished.
+            reference does, and no other transaction may have it as either.
         outcome: { enum: [authorised, authorized, declined, null], description: If it is known already. }
         outcome_code: { type: [string, integer, "null"], minLength: 1, maxLength: 64, description: Needs an outcome. }
         fields:
@@ -4887,7 +4884,7 @@ components:
         reference: { type: string, description: Viewers don't get it. }
         provider_reference: { type: string, description: Viewers don't get it. }
         country: { type: string, description: The two-letter code; absent if it is unknown. Viewers don't get it. }
-        kind: { enum: [payment, refund, incoming, payout, login, signup, account_change], description: Only a node before 0.3 leaves it out. }
+        kind: { enum: [payment, refund, incoming, payout, login, signup, account_change] }
         outcome: { enum: [authorised, declined] }
         outcome_code: { type: string }
         fields:
@@ -4963,9 +4960,9 @@ components:
       type: object
       required: [cluster_id, node, maintenance, term, membership, members, postgres]
       properties:
-        version: { type: string, description: Of the program that the node runs., examples: ["0.2"] }
+        version: { type: string, description: Of the program that the node runs., examples: ["0.5"] }
         cluster_version:
-          { type: string, description: The version whose formats the cluster uses., examples: ["0.1"] }
+          { type: string, description: The version whose formats the cluster uses., examples: ["0.4"] }
         cluster_id: { type: string }
         node: { type: integer, description: The node that answers. }
         identity:
@@ -5388,8 +5385,8 @@ components:
         only_for_models: { type: boolean, description: The active rules don't have it. They may have another one of the same name. }
         window_seconds: { type: integer }
         cells: { type: integer, description: In use. A cell holds a key's events of one slot of time. }
-        capacity: { type: integer, description: In cells. It is a limit only before cluster version 0.4. }
-        evicted: { type: integer, description: Cells that were dropped early to make room before cluster version 0.4. }
+        capacity: { type: integer, description: In cells. It limits nothing. }
+        evicted: { type: integer, description: Kept for older clients. No cells are dropped early. }
         filling: { type: boolean, description: It still reads the transactions that were stored before it. }
         exact: { type: boolean, description: It has all events of a window that ends now. }
         missing_through: { type: string, format: date-time, description: Events up to this time may be missing; absent if none is. }
@@ -5676,7 +5673,7 @@ components:
             review: { type: number, description: It is reviewed in a cluster without a budget. }
             block: { type: number }
         in_shadow:
-          description: Where it would have decided otherwise than the last model beside which it scored in the shadow. From cluster version 0.4 on.
+          description: Where it would have decided otherwise than the last model beside which it scored in the shadow.
           type: object
           required: [payments, differences]
           properties:
@@ -5692,7 +5689,7 @@ components:
                   shadow: { enum: [approve, review, block, challenge] }
                   payments: { type: integer }
     ModelHealth:
-      description: Whether a model is well. From cluster version 0.4 on. `too_few` means too few to tell.
+      description: Whether a model is well. `too_few` means too few to tell.
       type: object
       required: [drift, inputs, frauds]
       properties:
@@ -5936,7 +5933,6 @@ components:
     BlockKind:
       description: >-
         user, device, ip, network for a /24 or /64, merchant for a payee's id or name, or fields.NAME for an own field.
-        network and merchant need a finished upgrade to 0.4.
       type: string
     NewAllowance:
       type: object
@@ -6087,8 +6083,7 @@ components:
         enabled: { type: [boolean, "null"], default: true }
         events:
           description: >-
-            If absent, a new webhook gets alerts and an existing one keeps its events. A 409 until the upgrade to 0.3 is
-            finished, as is `filter`.
+            If absent, a new webhook gets alerts and an existing one keeps its events.
           type: [array, "null"]
           minItems: 1
           maxItems: 64
@@ -6099,7 +6094,7 @@ components:
         format:
           description: >-
             With slack the receiver gets one chat message for each case, and needs no secret. If absent, a new webhook has
-            json and an existing one keeps its format. A 409 until the upgrade to 0.4 is finished.
+            json and an existing one keeps its format.
           enum: [json, slack]
         console_url:
           description: Where analysts open the console, without a query. The format slack needs it for its links.

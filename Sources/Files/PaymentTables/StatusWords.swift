@@ -9,7 +9,8 @@ enum StatusWords {
         "authorised", "authorized", "settling", "submittedforsettlement", "settlementpending", "settlementconfirmed",
         "settledsuccessfully", "capturedpendingsettlement", "requirescapture", "partiallypaid", "paidout", "refunded",
         "partiallyrefunded", "reversed", "disputed", "chargeback", "chargedback", "shipped", "delivered", "fulfilled",
-        "confirmed", "posted", "booked", "cleared", "processed", "partcaptured", "bezahlt", "abgeschlossen", "erfolgreich",
+        "confirmed", "posted", "booked", "cleared", "processed", "partcaptured", "bezahlt", "abgeschlossen",
+        "erfolgreich",
     ]
     /// Most shops use these for an order that goes on.
     private static let undecided: Set = ["processing", "inprogress"]

@@ -5,7 +5,8 @@ public import Logging
 import Security
 import Synchronization
 
-/// The records that decisions, alerts, dead letters and the audit log become. docs/integrate/kafka.md lists the headers.
+/// The records that decisions, alerts, dead letters and the audit log become. docs/integrate/webhooks.md lists the
+/// headers.
 public enum OutgoingRecord {
     public enum Header {
         /// The same for all copies of an alert or a label.

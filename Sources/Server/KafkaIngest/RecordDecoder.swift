@@ -288,8 +288,8 @@ public struct RecordFault: Error, Sendable, Equatable, CustomStringConvertible {
     public var description: String { "\(code.rawValue): \(detail)" }
 }
 
-/// The form of a payment in a topic: encrypted, keyed by its user, with headers that describe it. docs/integrate/kafka.md
-/// specifies the format.
+/// The form of a payment in a topic: encrypted, keyed by its user, with headers that describe it.
+/// docs/internals/storage.md specifies the format.
 ///
 /// The value is the `TransactionBody` that the ledger stores, sealed for the id in the header. A reader decrypts it
 /// only to check it, and passes on the same bytes. Placeholders travel along for the fingerprint, and the reader removes them.

@@ -41,8 +41,10 @@ import Testing
         arguments: [
             (#"merchant_name matches_regex "^[A-Z ]+$""#, "(?-i)"), (#"merchant_name matches_regex "\p{Lu}""#, "(?-i)"),
             (#"merchant_name matches_regex "[^\w .-]""#, #"\p{L}"#),
-            (#"merchant_name matches_regex "[^a-zA-Z ]""#, #"\p{L}"#), (#"fields.bin matches_regex "\d*""#, "every text"),
-            (#"fields.bin matches_regex "^\d{,3}$""#, "{0,n}"), (#"fields.email matches_regex "\.[com|net]$""#, "one character"),
+            (#"merchant_name matches_regex "[^a-zA-Z ]""#, #"\p{L}"#),
+            (#"fields.bin matches_regex "\d*""#, "every text"),
+            (#"fields.bin matches_regex "^\d{,3}$""#, "{0,n}"),
+            (#"fields.email matches_regex "\.[com|net]$""#, "one character"),
             (#"fields.email matches_regex "@mail.ru$""#, "any character"), (#"fields.bin matches_regex "^\d*$""#, nil),
             (#"fields.email matches_regex "^[a-z.x]+.*@mail\.(ru|by)$""#, nil),
             (#"domain(fields.email) == "Bücher.example""#, "xn--bcher-kva.example"),

@@ -178,7 +178,8 @@ final class JSONSplitter {
             let members = Self.members(Array(window.text[window.position...].prefix(extent.bytes))),
             !members.contains(where: { Self.isRowKey($0.key) }), members.contains(where: { $0.text.contains("[") })
         else { return }
-        notice("\(window.path) is read as one row. If an array in it holds the rows, keep only that, for example with jq")
+        notice(
+            "\(window.path) is read as one row. If an array in it holds the rows, keep only that, for example with jq")
     }
 
     private func leavePage() throws(TableError) {
@@ -239,7 +240,9 @@ final class JSONSplitter {
     }
 
     /// - Parameter isLine: the value goes to the end of the line, or to an object that directly follows another.
-    private static func measure(_ text: UnsafeBufferPointer<UInt8>, depth: Int, isLine: Bool, arraysFrom start: Int) -> Extent {
+    private static func measure(_ text: UnsafeBufferPointer<UInt8>, depth: Int, isLine: Bool, arraysFrom start: Int)
+        -> Extent
+    {
         var extent = Extent()
         var (depth, position) = (depth, 0)
         var (isInString, isEscaped) = (false, false)

@@ -100,7 +100,8 @@ extension RulePattern {
     private func slip(in plain: String, isAddress: Bool) -> String? {
         if plain.contains("{,") { return "{,n} is ordinary text here; write {0,n}" }
         if ["", "x", "0", " \n-"].allSatisfy({ occurs(in: ArraySlice($0.utf8)) }) {
-            return "this expression matches every text, because all its parts may be empty; use + or anchor it with ^ and $"
+            return
+                "this expression matches every text, because all its parts may be empty; use + or anchor it with ^ and $"
         }
         let classes = plain.replacing(#"\["#, with: "").split(separator: "[", omittingEmptySubsequences: false)
         let words = classes.dropFirst().map { $0.prefix { $0 != "]" }.split(separator: "|") }
