@@ -87,6 +87,9 @@ final class Table: Sendable {
     }
 
     /// Nil if the table certainly lacks the key. The caller has asked the shared filter, if there is one.
+    ///
+    /// A call would count a reference to the table, and the threads that search would contend for that count.
+    @inline(__always)
     func section(thatMayHave key: StoreKey, _ hash: KeyHash) throws(FileError) -> Int? {
         guard member == nil else { return directory.indexOfSection(for: key) }
         guard let (index, address) = filterAddress(of: key, hash) else { return nil }

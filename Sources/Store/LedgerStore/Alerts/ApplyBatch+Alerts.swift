@@ -12,7 +12,7 @@ extension ApplyBatch {
         try copy(.alerts, into: way == .staging ? "alert_staging" : nil, connection) { entry, encoder in
             guard entry.imported == nil else { return }
             var position: Int32 = 0
-            for record in entry.groups.lazy.flatMap(\.records) where record.ruling.isAlert {
+            for record in entry.groups.flatMap(\.alerts) {
                 encoder.beginRow(fields: 11)
                 encoder.appendUUID(record.id.rawValue)
                 encoder.append(bits: entry.index.rawValue)
@@ -79,4 +79,9 @@ extension ApplyBatch {
                 .uuidArray(rows.map { $0.value.lastReview ?? 0 }),
             ])
     }
+}
+
+extension LedgerGroup {
+    /// A filter of the records would copy each of them.
+    fileprivate var alerts: [LedgerRecord] { records.indices.filter { records[$0].ruling.isAlert }.map { records[$0] } }
 }

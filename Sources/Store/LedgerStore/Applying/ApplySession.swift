@@ -96,8 +96,9 @@ struct ApplySession {
         guard batch.transactions > 0, position.schema >= LedgerSchema.linksVersion else { return }
         var extent = PaymentExtent()
         for group in batch.entries.lazy.flatMap(\.groups) {
-            for record in group.records {
-                extent.add(record.id.rawValue, occurredAtMicroseconds: record.occurredAtMicroseconds)
+            let records = group.records
+            for index in records.indices {
+                extent.add(records[index].id.rawValue, occurredAtMicroseconds: records[index].occurredAtMicroseconds)
             }
         }
         try presentPartition.shorten(&partitions, connection)
