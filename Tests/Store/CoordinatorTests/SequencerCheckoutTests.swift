@@ -12,6 +12,7 @@ import Testing
 @Suite struct SequencerCheckoutTests {
     private let desk = Desk()
     private let answers = Answers()
+    private let clock = ClusterClock()
 
     private func leader(_ adjust: (inout Sequencer.Limits) -> Void = { _ in }) -> SteppedNode {
         var limits = Sequencer.Limits()
@@ -19,7 +20,7 @@ import Testing
         limits.yieldMilliseconds = 0
         adjust(&limits)
         desk.content.withLock { $0.heldAnswers = [] }
-        let node = SteppedNode(desk, limits: limits)
+        let node = SteppedNode(desk, limits: limits, clock: clock)
         node.lead(term: 1)
         return node
     }
@@ -88,7 +89,8 @@ import Testing
         }
     }
 
-    @Test func `an allowance that a label has ended is removed before the next entry`() throws {
+    @Test(arguments: [false, true])
+    func `an allowance that a label has ended is removed before the next entry`(clocksDiffer: Bool) throws {
         let node = leader()
         node.pay(1)
         let key = desk.group(1).records[0].userKey
@@ -96,6 +98,12 @@ import Testing
             name: Allowances.list, values: [ListedValue(key: key, keys: [key], sealed: [1])],
             details: ListEntryDetails(until: .max - 1))
         node.submit(.change(author: "ada", allowance))
+        if clocksDiffer {
+            clock.heard(clock.own - 60_000_000, from: 2, asked: clock.monotonic())
+            clock.heard(clock.own + 60_000_000, from: 3, asked: clock.monotonic())
+            clock.compare(as: 1, among: [1, 2, 3])
+            #expect(clock.standing == .disputed)
+        }
         let fraud = ProposedLabel(
             id: TransactionID(rawValue: 1), verdict: .fraud, source: "bank", labelledAtMicroseconds: 1)
         let found = try entries(of: [.groups([desk.group(2)]), .labels([fraud]), batch(from: 10)], at: node)

@@ -38,7 +38,10 @@ struct SteppedNode {
     let writer = HeldWriter()
     let sequencer: Sequencer
 
-    init(_ desk: Desk, cacheBytes: Int = 1 << 24, limits: Sequencer.Limits = Sequencer.Limits()) {
+    init(
+        _ desk: Desk, cacheBytes: Int = 1 << 24, limits: Sequencer.Limits = Sequencer.Limits(),
+        clock: ClusterClock = ClusterClock()
+    ) {
         self.desk = desk
         let storage = RecordStorage(cacheSize: CacheSize(bytes: cacheBytes)) { [writer] _ in
             MemoryKeyValueStore { writer.isDiskFull.withLock { $0 } }
@@ -46,7 +49,7 @@ struct SteppedNode {
         sequencer = Sequencer(
             consensus: desk, database: desk, sealer: desk.sealer, blindIndex: desk.blindIndex, checkpoints: writer,
             fold: CommittedFold(state: LedgerState(in: storage), term: .zero, membership: .none),
-            limits: limits, logger: Logger(label: "test"), onFailure: { Issue.record($0) })
+            limits: limits, clock: clock, logger: Logger(label: "test"), onFailure: { Issue.record($0) })
     }
 
     var state: LedgerState { sequencer.committedFold.state }

@@ -8,6 +8,7 @@ import threading
 from datetime import UTC, datetime
 from decimal import Decimal
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from types import MappingProxyType
 
 import fastavro
 from clusters import ClusterTest
@@ -74,10 +75,13 @@ class Registry(ThreadingHTTPServer):
     """Answers as Confluent's reference of the API says. `failure` replaces all answers."""
 
     failure = None
+    # Each gives the answer for its path.
+    late_schemas = MappingProxyType({})
 
     class Handler(BaseHTTPRequestHandler):
         def do_GET(self):
-            found = SCHEMAS.get(self.path.partition("?")[0])
+            path = self.path.partition("?")[0]
+            found = self.server.late_schemas[path]() if path in self.server.late_schemas else SCHEMAS.get(path)
             if self.headers["Authorization"] != "Basic " + base64.b64encode(b"redoubt:se:cret").decode():
                 self.answer(401, {"error_code": 401, "message": "Unauthorized"})
             elif self.server.failure:
@@ -165,6 +169,17 @@ class AvroTest(ClusterTest):
         eventually("the letter", lambda: len(self.letters()) == 3)
         nodes.ask("POST", f"/users/{user}/erasure")
         self.assertEqual(len(self.letters()), 2)
+
+        def erase_and_answer():
+            nodes.ask("POST", "/users/mallory/erasure")
+            return SCHEMAS["/schemas/ids/1"]
+
+        # The erasure comes while a replay has read the letter and waits for its schema.
+        self.send(header(78) + avro(1, id=8, customer="mallory"))
+        eventually("the letter", lambda: len(self.letters()) == 3)
+        registry.late_schemas = {"/schemas/ids/78": erase_and_answer}
+        results = nodes.ask("POST", "/pipeline/dead-letters/replay")["results"]
+        self.assertEqual((results[-1]["status"], nodes.stored()), ("erased", 4))
 
     def test_letters_are_replayed_with_a_schema_from_a_file(self):
         nodes = self.nodes = self.cluster()
