@@ -27,13 +27,16 @@ package final class FoldDigests: Sendable {
     /// Whether a digest is being computed.
     var isRunning: Bool { content.withLock { $0.isRunning } }
 
-    package func compute(_ state: LedgerState, at index: LogIndex) {
+    /// - Parameter usesThreads: false in a simulation. While another thread has a state, changes of it take more of the cache.
+    package func compute(_ state: LedgerState, at index: LogIndex, usesThreads: Bool = true) {
         let isIdle = content.withLock { content in
             content.next = (state, index)
             defer { content.isRunning = true }
             return !content.isRunning
         }
-        if isIdle { queue.async { [self] in while computeNext() {} } }
+        guard isIdle else { return }
+        let work: @Sendable () -> Void = { [self] in while computeNext() {} }
+        if usesThreads { queue.async(execute: work) } else { work() }
     }
 
     private func computeNext() -> Bool {

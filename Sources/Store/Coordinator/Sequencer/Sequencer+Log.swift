@@ -67,7 +67,7 @@ extension Sequencer {
     }
 
     private func computeDigest(at index: LogIndex) {
-        digests.compute(committedFold.state, at: index)
+        digests.compute(committedFold.state, at: index, usesThreads: usesThreads)
     }
 
     private func noteCommitted(_ command: Command, at index: LogIndex) {

@@ -269,7 +269,7 @@ package final class Sequencer: @unchecked Sendable {
             }
             reply(answer)
         }
-        preparation.pass(queued, usesThreads: thread.withLock { $0 != nil }) { [self] in enter($0) }
+        preparation.pass(queued, usesThreads: usesThreads) { [self] in enter($0) }
     }
 
     /// Replaces the fold by a snapshot's unless the own fold is as new. The log needs no entries up to the snapshot's
@@ -348,6 +348,9 @@ package final class Sequencer: @unchecked Sendable {
     }
 
     // MARK: - The thread
+
+    /// False in a simulation, which must run the same way each time.
+    var usesThreads: Bool { thread.withLock { $0 != nil } }
 
     private func run() {
         var pause = work(on: [.committed(folded)])
