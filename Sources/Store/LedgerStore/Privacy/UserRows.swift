@@ -39,17 +39,12 @@ extension LedgerStore {
 
 extension PostgresConnection {
     /// Selects the user's newest payments.
-    ///
-    /// - Parameter days: it may stop after so many days with payments; nil looks at all.
-    func payments(
-        of userKeys: [UInt64], limit: Int, withinDays days: Int? = nil, _ query: inout FilteredQuery
-    ) throws(PostgresError) -> String {
+    func payments(of userKeys: [UInt64], limit: Int, _ query: inout FilteredQuery) throws(PostgresError) -> String {
         precondition(!userKeys.isEmpty, "without a key all users would be selected")
         query.add("user_key", among: userKeys)
         let end = query.limit(limit)
-        let searched = UserIndex.days() + (days.map { " LIMIT \($0)" } ?? "")
         return try UserIndex.isBuilt(self)
-            ? UserIndex.payments(on: searched, where: query.conditions, end)
+            ? UserIndex.payments(on: UserIndex.days(), where: query.conditions, end)
             : "SELECT * FROM transactions \(query.condition) \(end)"
     }
 

@@ -33,14 +33,28 @@ package struct TrialPayments: Sendable {
             return
         }
         let end = try connection.query("SELECT min(occurred_at) FROM (\(newest)) t").timestamp(0, 0)
-        var earlier = FilteredQuery()
-        earlier.add("occurred_at <", .timestamp(end))
-        let customers = Array(Set(latest.suffix(Self.tried).map(\.userKey)))
-        let ofCustomers = try connection.payments(
-            of: customers, limit: Self.ofCustomers, withinDays: Self.customerDays, &earlier)
+        let customers = Set(latest.suffix(Self.tried).map(\.userKey))
         // Payments that came between the queries have moved `end`.
         let known = Set(latest.map(\.id))
-        all = try Self.settled(ofCustomers, earlier.parameters, connection).filter { !known.contains($0.id) } + latest
+        all = try Self.earlier(of: customers, before: end, connection).filter { !known.contains($0.id) } + latest
+    }
+
+    /// Looks up one customer after the other. For a list of customers the planner would read whole days by time.
+    private static func earlier(
+        of customers: Set<UInt64>, before end: Int64, _ connection: PostgresConnection
+    ) throws(PostgresError) -> [SettledPayment] {
+        let conditions = ["user_key = u.key", "occurred_at < $2"]
+        // Twice a customer's share, because many have fewer.
+        let limit = Int64(2 * ofCustomers / customers.count)
+        let own =
+            try UserIndex.isBuilt(connection)
+            ? UserIndex.payments(on: "\(UserIndex.days()) LIMIT \(customerDays)", where: conditions, "LIMIT $3")
+            : "SELECT * FROM transactions WHERE \(conditions.joined(separator: " AND ")) ORDER BY occurred_at DESC LIMIT $3"
+        return try settled(
+            """
+            SELECT own.* FROM unnest($1::int8[]) AS u (key), LATERAL (\(own)) own
+            ORDER BY occurred_at DESC, id DESC LIMIT \(ofCustomers)
+            """, [.int8Array(customers.map { Int64(bitPattern: $0) }), .timestamp(end), .int8(limit)], connection)
     }
 
     /// The selected rows with their newest outcomes and labels, oldest first.
