@@ -6,7 +6,7 @@ no Kafka, and gets the same payments in batches, in turns. A turn ends when all 
 the topic has their decisions. Prints each round, then medians with the lowest and the highest value.
 
 backlog and mapped are written while the nodes pause, so their rates leave the producer out. live is written at --rate
-while they read. avro has mapped as its reference, with the same rows.
+while they read. avro has mapped as its reference, with rows of the same customers.
 outage freezes the mock brokers, and times the nodes' return beside that of a plain producer.
 Needs PyYAML, confluent-kafka and fastavro.
 """
@@ -86,6 +86,7 @@ def use_kafka(shop: ShopCluster, brokers: str) -> None:
     mapping = {"columns": columns, "minor_units": True}
     orders = {"name": TOPICS["orders"], "root": "after", "filter": {"op": "c"}, "mapping": mapping}
     schema = shop.home.parent / "order.avsc"
+    schema.parent.mkdir(parents=True, exist_ok=True)
     schema.write_text(json.dumps(SCHEMA))
     kafka = {"decisions_topic": TOPICS["decisions"], "topics": [orders, orders | {"name": TOPICS["avro"]}]}
     shop.settings += f"kafka: {json.dumps(kafka | {'schemas': {'files': {1: str(schema)}}})}\n"
@@ -207,8 +208,10 @@ def compare(part: str, stream: Stream, reference: ShopCluster, options: argparse
     other = "mapped" if part == "avro" else "batches"
     found: dict[str, list[Figures]] = {part: [], other: []}
     for turn in range(options.rounds):
-        lines = [payment(random.randrange(options.customers)) for _ in range(options.payments)]
+        customers = [random.randrange(options.customers) for _ in range(options.payments)]
         for name in order(found, turn):
+            # New references, because avro and mapped share their cluster.
+            lines = [payment(customer) for customer in customers]
             found[name].append(in_batches(reference, lines) if name == "batches" else stream.measure(name, lines))
             text = ", ".join(f"{value:.0f} {figure}" for figure, value in found[name][-1].items())
             print(f"  round {turn + 1}, {name}: {text}", flush=True)
