@@ -25,7 +25,9 @@ class Backlog:
 
         self._shop = shop
         self._prefix = prefix
-        self._producer = Producer({"bootstrap.servers": brokers, "compression.type": "lz4", "linger.ms": 20})
+        # It would log the end of the brokers.
+        client = {"bootstrap.servers": brokers, "log_level": 0}
+        self._producer = Producer(client | {"compression.type": "lz4", "linger.ms": 20})
 
     def read(self, payments: int, has_outcomes: bool) -> dict[str, float]:
         """Writes while the reader pauses. The turn ends when all PostgreSQLs have everything."""

@@ -38,6 +38,7 @@ def batch_cost(shop: ShopCluster, payments: int) -> Figures:
     leader = shop.leader()
     databases = shop.database_seconds()
     nodes = shop.node_seconds()
+    whole_leader, ledger = shop.seconds_of(leader)
     began = time.monotonic()
     with ThreadPoolExecutor(3) as pool:
         list(
@@ -46,14 +47,21 @@ def batch_cost(shop: ShopCluster, payments: int) -> Figures:
     acknowledged = time.monotonic() - began
     shop.wait_until_applied()
     applied = time.monotonic() - began
+    memory = shop.own_mebibytes()
     shop.settle()
     nodes = (shop.node_seconds() - nodes) / payments * 1e6
     databases = (shop.database_seconds() - databases) / payments * 1e6
+    if shop.leader() != leader:
+        raise SystemExit("the leader has changed: this turn measures nothing")
+    leader_after, ledger_after = shop.seconds_of(leader)
     newest = shop.ask("GET", "/transactions?limit=100")["transactions"]
     return {
         "µs": nodes + databases,
         "µs in nodes": nodes,
+        "µs in the leader": (leader_after - whole_leader) / payments * 1e6,
+        "µs in its ledger thread": (ledger_after - ledger) / payments * 1e6,
         "µs in PostgreSQLs": databases,
+        "MiB of a node": memory,
         "acknowledged a second": payments / acknowledged,
         "applied a second": payments / applied,
         "alerts in the last 100": sum(one["decision"] != "approve" for one in newest),
@@ -79,6 +87,10 @@ def etcd_latency(members: list[Server], rate: int, seconds: int) -> Figures:
     requests = [put(payment(customer)) for customer in range(rate * (WARM_UP_SECONDS + seconds))]
     times = latencies(members, requests, rate)[rate * WARM_UP_SECONDS :]
     return {"p50 ms": quantile(times, 0.5), "p99 ms": quantile(times, 0.99)}
+
+
+def ladder(at_rate: Callable[[int], Figures], rates: list[int]) -> Figures:
+    return {f"{figure} at {rate}": value for rate in rates for figure, value in at_rate(rate).items()}
 
 
 def _label_and_read(shop: ShopCluster, node: int, transaction: str) -> float:

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from load import NODES, wait_until_applied
-from shop import SETTINGS, Shop
+from shop import SETTINGS, Shop, processor_seconds
 from turns import PROGRAM, REPOSITORY
 
 # Scrubbing costs by the second, not by the payment. At its usual rate a turn would wait for it, and pay for it.
@@ -72,6 +72,23 @@ class ShopCluster(Shop):
 
     def leader(self) -> int:
         return int(self.ask("GET", "/cluster")["leader"])
+
+    def seconds_of(self, node: int) -> tuple[float, float]:
+        """The processor time of the node, and of its ledger thread."""
+        process = Path("/proc", (self.home / f"node-{node}/pid").read_text().strip())
+        for thread in process.glob("task/*"):
+            with suppress(FileNotFoundError, ProcessLookupError):
+                if (thread / "comm").read_text().strip() == "ledger":
+                    return processor_seconds([process]), int((thread / "schedstat").read_text().split()[0]) / 1e9
+        raise SystemExit(f"node {node} has no thread `ledger`")
+
+    def cache_state(self) -> None:
+        """Reads the state's files into the page cache, where another cluster's turn has taken their place."""
+        buffer = bytearray(1 << 20)
+        for path in self.home.glob("node-*/data/state/**/*"):
+            with suppress(FileNotFoundError, IsADirectoryError), path.open("rb", buffering=0) as file:
+                while file.readinto(buffer):
+                    pass
 
     def wait_until_applied(self) -> None:
         wait_until_applied(lambda node: self.ask("GET", "/cluster", node=node))
