@@ -21,7 +21,7 @@ extension RegistryService {
         let result = await besideDecisions { [changed, sealer] in
             Result { try payments.trial(of: changed, beside: today, sealer: sealer) }
         }
-        var trial = try result.mapError { BackendError.internal("a stored payment can't be read: \($0)") }.get()
+        var trial = try result.mapError { BackendError.internal("the change can't be tried: \($0)") }.get()
         trial.warnings = warnings(about: change, in: today, except: today.rates)
         return trial
     }

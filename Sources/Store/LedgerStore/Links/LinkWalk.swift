@@ -178,19 +178,13 @@ private struct LinkWalk {
     private mutating func readPayments(of users: [LinkEnd]) throws(PostgresError) {
         let keys = users.compactMap { names[$0] }.flatMap { reader.blindIndex.keys(of: $0, in: .user) }
         let limit = bounds.payments / keys.count
-        var parameters: [PostgresParameter] = [.int8Array(keys.map { Int64(bitPattern: $0) }), .int8(Int64(limit + 1))]
-        var own = "SELECT * FROM transactions WHERE user_key = u.key ORDER BY occurred_at DESC, id DESC LIMIT $2"
-        if try UserIndex.isBuilt(connection) {
-            let days = PostgresParameter.int8(Int64(bounds.days / keys.count))
-            if try connection.query("\(UserIndex.days()) OFFSET $1 LIMIT 1", [days]).rowCount > 0 { isComplete = false }
-            parameters.append(days)
-            own = UserIndex.payments(on: "\(UserIndex.days()) LIMIT $3", where: ["user_key = u.key"], "LIMIT $2")
+        let days = try UserIndex.isBuilt(connection) ? bounds.days / keys.count : nil
+        if let days, try connection.query("\(UserIndex.days()) OFFSET $1 LIMIT 1", [.int8(Int64(days))]).rowCount > 0 {
+            isComplete = false
         }
         let newest = try connection.query(
-            """
-            SELECT id, \(LedgerStore.ruling), body, user_key
-            FROM unnest($1::int8[]) AS u (key), LATERAL (\(own)) t
-            """, parameters)
+            "SELECT id, \(LedgerStore.ruling), body, user_key FROM (\(UserIndex.paymentsOfEachUser(inDays: days))) t",
+            [.int8Array(keys.map { Int64(bitPattern: $0) }), .int8(Int64(limit + 1))])
         var counts: [Int64: Int] = [:]
         for row in 0..<newest.rowCount { counts[try newest.int8(row, 3), default: 0] += 1 }
         if counts.values.contains(where: { $0 > limit }) { isComplete = false }

@@ -38,4 +38,18 @@ package enum UserIndex {
         ) p \(limit)
         """
     }
+
+    /// Selects the `$2` newest payments of each user in the array `$1`. It looks up one user after the other, because for
+    /// a list of users the planner would read whole days by time.
+    ///
+    /// - Parameter days: how many of the latest days with payments are read. Nil until the index is built.
+    static func paymentsOfEachUser(inDays days: Int?, where conditions: [String] = []) -> String {
+        let conditions = ["user_key = u.key"] + conditions
+        let inAllDays = """
+            SELECT * FROM transactions WHERE \(conditions.joined(separator: " AND "))
+            ORDER BY occurred_at DESC, id DESC LIMIT $2
+            """
+        let own = days.map { payments(on: "\(Self.days()) LIMIT \($0)", where: conditions, "LIMIT $2") } ?? inAllDays
+        return "SELECT own.* FROM unnest($1::int8[]) AS u (key), LATERAL (\(own)) own"
+    }
 }

@@ -17,7 +17,7 @@ extension TrialPayments {
 
     package func trial(
         of changed: DetectionRegistry, beside today: DetectionRegistry, sealer: Sealer
-    ) throws(LedgerError) -> ChangeTrial {
+    ) throws -> ChangeTrial {
         var bodies = BodyReader(sealer: sealer, merchantNames: sealer.blindIndex, readsTexts: true)
         var events: [PaymentEvent] = []
         for payment in all {
@@ -35,16 +35,15 @@ extension TrialPayments {
         let stopsMany = trial.stricter >= Self.leastEvidence && trial.stricter * Self.drasticOneIn >= trial.payments
         let endsProtection = trial.today.stopped >= Self.leastEvidence && trial.withChange.stopped == 0
         trial.drastic = stopsMany || endsProtection
-        trial.notTried = valuesWithoutHistory(in: changed.program, beside: today.program, events)
+        trial.notTried = try valuesWithoutHistory(in: changed.program, beside: today.program, events)
         return trial
     }
 
     private func valuesWithoutHistory(
         in changed: RuleProgram, beside today: RuleProgram, _ events: [PaymentEvent]
-    ) -> [String] {
-        guard let start = startOfUnbrokenEvents, let rules = try? BacktestedRule.all(in: changed, against: today) else {
-            return []
-        }
+    ) throws(RuleError) -> [String] {
+        guard let start = startOfUnbrokenEvents else { return [] }
+        let rules = try BacktestedRule.all(in: changed, against: today)
         let covered = events[events.count - Self.tried].occurredAtMicroseconds - events[start].occurredAtMicroseconds
         let deciding = rules.map(\.rule).filter { $0.mode == .live }
         return changed.sharedValues(ofRules: Set(deciding.map(\.id)), olderThanMicroseconds: covered)

@@ -39,22 +39,16 @@ package struct TrialPayments: Sendable {
         all = try Self.earlier(of: customers, before: end, connection).filter { !known.contains($0.id) } + latest
     }
 
-    /// Looks up one customer after the other. For a list of customers the planner would read whole days by time.
     private static func earlier(
         of customers: Set<UInt64>, before end: Int64, _ connection: PostgresConnection
     ) throws(PostgresError) -> [SettledPayment] {
-        let conditions = ["user_key = u.key", "occurred_at < $2"]
         // Twice a customer's share, because many have fewer.
         let limit = Int64(2 * ofCustomers / customers.count)
-        let own =
-            try UserIndex.isBuilt(connection)
-            ? UserIndex.payments(on: "\(UserIndex.days()) LIMIT \(customerDays)", where: conditions, "LIMIT $3")
-            : "SELECT * FROM transactions WHERE \(conditions.joined(separator: " AND ")) ORDER BY occurred_at DESC LIMIT $3"
+        let days = try UserIndex.isBuilt(connection) ? customerDays : nil
+        let selection = UserIndex.paymentsOfEachUser(inDays: days, where: ["occurred_at < $3"])
         return try settled(
-            """
-            SELECT own.* FROM unnest($1::int8[]) AS u (key), LATERAL (\(own)) own
-            ORDER BY occurred_at DESC, id DESC LIMIT \(ofCustomers)
-            """, [.int8Array(customers.map { Int64(bitPattern: $0) }), .timestamp(end), .int8(limit)], connection)
+            "\(selection) ORDER BY occurred_at DESC, id DESC LIMIT \(ofCustomers)",
+            [.int8Array(customers.map { Int64(bitPattern: $0) }), .int8(limit), .timestamp(end)], connection)
     }
 
     /// The selected rows with their newest outcomes and labels, oldest first.
