@@ -161,7 +161,9 @@ public struct LedgerHistoryReplay {
             if ruling != transaction.ruling { self[otherRulingOf: transaction.id] = ruling }
         case .label(var label):
             if let ruling = self[otherRulingOf: label.id] { label.progress.ruling = ruling }
-            replay.take(try opener.event(of: label))
+            let event = try opener.event(of: label)
+            replay.take(event)
+            registry.endAllowances(after: event, on: label.id, ofUser: label.userKey)
         case .outcome(var new, _):
             if let ruling = self[otherRulingOf: new.report.id] { new.ruling = ruling }
             replay.take(try opener.event(of: new))

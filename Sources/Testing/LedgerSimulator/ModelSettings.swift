@@ -45,7 +45,7 @@ struct ModelSettings: Equatable {
         return (event.kind == .payment || event.kind == .payout) && has(.merchant, event.merchantKey)
     }
 
-    func allows(_ user: UInt64) -> Bool { lists[Allowances.list]?[user] != nil }
+    func allows(_ user: UInt64) -> Bool { lists[Allowances.list]?[user] ?? 0 > 0 }
 
     mutating func endAllowances(of users: [UInt64]) {
         for user in users where allows(user) { lists[Allowances.list]?[user] = 0 }

@@ -5,6 +5,7 @@ import Detection
 import Ledger
 import NodeFixture
 import Raft
+import Security
 import Services
 import Synchronization
 import TestSupport
@@ -122,6 +123,18 @@ import Testing
         while try await shop.storedCount() > 0 { _ = try await job.step() }
         #expect(try await allowances.end(restingOn: id, by: Author("ada")).changed)
         await #expect(throws: BackendError.self) { try await allowances.end(restingOn: id, by: Author("ada")) }
+    }
+
+    @Test func `a customer who is erased after the payment was read gets no allowance`() async throws {
+        try await shop.pay([try shop.payment(0, amount: 900)])
+        let id = ImportingShop.id(0)
+        let payment = try #require(try await shop.coordinator.payments.transaction(id, consistency: .linearizable))
+        let keys = [shop.coordinator.blindIndex.index(payment.customer, in: .user)]
+        try await shop.coordinator.change(PrivacyChange.erase(request: 1, userKeys: keys, payments: 1, unread: []))
+        await #expect(throws: BackendError.notFound(what: "transaction \(id)")) {
+            try await shop.coordinator.allowances.allow(customerOf: payment, days: 7, reason: nil, by: Author("ada"))
+        }
+        #expect(try await shop.coordinator.control().registry.allowances == nil)
     }
 
     @Test func `retention deletes two rows without a rest for each payment that comes`() async throws {

@@ -37,8 +37,12 @@ public struct AllowanceService: LedgerService {
         guard payment.label?.verdict != .fraud || author.first != nil else {
             throw .invalid([InvalidField(field: "id", reason: "names a payment that is labelled as fraud")])
         }
+        let notErased = try await noFurtherErasure()
+        guard try await coordinator.payments.transaction(payment.id, consistency: .linearizable) != nil else {
+            throw .notFound(what: "transaction \(payment.id)")
+        }
         var receipt = AllowanceReceipt()
-        try await allow([payment], days: days, reason: reason, by: author, &receipt)
+        try await allow([payment], if: notErased, days: days, reason: reason, by: author, &receipt)
         if let refusal = receipt.refusal { throw .invalid([InvalidField(field: "id", reason: refusal)]) }
         return receipt
     }
@@ -63,7 +67,7 @@ public struct AllowanceService: LedgerService {
     /// For a payment that retention has deleted.
     public func end(restingOn id: TransactionID, by author: Author) async throws(BackendError) -> ChangeReceipt {
         let list = try await coordinator.registry.current(.linearizable).registry.allowances
-        guard let key = list?.key(ofEntryWith: Allowances.key(ofPayment: id.rawValue)) else {
+        guard let key = list?.keys(ofEntriesWith: Allowances.key(ofPayment: id.rawValue)).first else {
             throw .notFound(what: "transaction \(id)")
         }
         return try await coordinator.registry.change(.endAllowance(key), author: author)
@@ -85,10 +89,11 @@ public struct AllowanceService: LedgerService {
                 var part = author.part(Self.firstPart + start)
                 // A repetition gets its first answer, whatever labels have come since.
                 if author.first != nil { part = try await coordinator.recognise(part) }
+                let notErased = try await noFurtherErasure()
                 let some = try await payments(blockedAmong: Array(ids[start...].prefix(Self.paymentsAtOnce)))
                     .filter { part.first != nil || $0.label?.verdict == .legitimate }
                 blocked.formUnion(some.map(\.id))
-                try await allow(some, days: Self.usualDays, reason: nil, by: part, &receipt)
+                try await allow(some, if: notErased, days: Self.usualDays, reason: nil, by: part, &receipt)
             } catch .conflict(_, let detail) {
                 receipt.refusal = detail
             } catch {
@@ -100,6 +105,11 @@ public struct AllowanceService: LedgerService {
 
     // MARK: Entries
 
+    /// To be called before the payments are read. The leader leaves out the customers of later erasures.
+    private func noFurtherErasure() async throws(BackendError) -> Precondition {
+        Precondition(erasureCount: try await coordinator.control(.linearizable).privacy.erasureCount)
+    }
+
     private func payments(blockedAmong ids: [TransactionID]) async throws(BackendError) -> [TransactionView] {
         var filter = TransactionFilter(decision: .block)
         filter.ids = ids
@@ -110,7 +120,8 @@ public struct AllowanceService: LedgerService {
     }
 
     private func allow(
-        _ payments: [TransactionView], days: Int, reason: String?, by author: Author, _ receipt: inout AllowanceReceipt
+        _ payments: [TransactionView], if precondition: Precondition, days: Int, reason: String?, by author: Author,
+        _ receipt: inout AllowanceReceipt
     ) async throws(BackendError) {
         let registry = try await coordinator.registry.current().registry
         var values: [ListedValue] = []
@@ -124,7 +135,7 @@ public struct AllowanceService: LedgerService {
         let details = coordinator.lists.details(reason: reason, until: wanted)
         let change = RegistryChange.addToList(name: Allowances.list, values: values, details: details)
         let made = try await coordinator.commit(
-            .change(author: author.name, change, if: nil), by: author, memo: until.encoded)
+            .change(author: author.name, change, if: precondition), by: author, memo: until.encoded)
         if let held = made.outcome.decoded(as: AccessChange.self) {
             receipt.approval = try AccessService.heldRequest(held)
         } else if case .refused(let refusal)? = made.outcome.decoded(as: RegistryChange.self) {

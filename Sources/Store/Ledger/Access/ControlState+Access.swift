@@ -35,8 +35,9 @@ extension ControlState {
     /// With four eyes on, the request that takes the place of a change. Nil if that needs no approval, can't be made or
     /// changes nothing.
     func request(for change: some Change, by leader: LeaderView) -> AccessChange? {
-        guard approvals.isRequired, let change = change as? RegistryChange, let summary = change.summaryForApproval,
-            change.prepare(for: self, by: leader) == nil, registry.outcome(of: change).effect == .changed
+        guard approvals.isRequired, var change = change as? RegistryChange, change.summaryForApproval != nil,
+            change.prepare(for: self, by: leader) == nil, let summary = change.summaryForApproval,
+            registry.outcome(of: change).effect == .changed
         else { return nil }
         return .request(change, if: leader.precondition, summary: summary)
     }

@@ -1,4 +1,4 @@
-import Detection
+package import Detection
 import OrderedCollections
 
 /// Allowances are the entries of a list with a reserved name, as blocks are. An entry has its customer's key, so that an
@@ -43,30 +43,54 @@ extension DetectionRegistry {
     }
 
     /// A new fraud of the customer ends an allowance, and so does the loss of the verdict that it rests on.
-    mutating func endAllowances(after label: LedgerLabel, of payment: PaymentEvent) {
-        guard let list = allowances, label.verdict != .legitimate else { return }
-        // A guest's entry has the key of another payment.
-        let number =
-            label.verdict == .fraud ? Allowances.customer(of: payment) : Allowances.key(ofPayment: label.id.rawValue)
-        var keys = label.verdict == .fraud && list[label.userKey] != nil ? [label.userKey] : []
-        if keys.isEmpty, let number, valueLists.allowances.keys.contains(number) {
-            keys = list.values.values.filter { $0.value.keys.contains(number) }.map(\.value.key)
+    package mutating func endAllowances(after label: LabelEvent, on id: TransactionID, ofUser userKey: UInt64) {
+        guard let list = allowances, label.isNews, label.verdict != .legitimate else { return }
+        if label.verdict != .fraud {
+            endAllowances(ofUsers: list.keys(ofEntriesWith: Allowances.key(ofPayment: id.rawValue)))
+        } else if list[userKey] != nil {
+            endAllowances(ofUsers: [userKey])
+        } else if let customer = Allowances.customer(of: label.payment) {
+            // A guest's entry has the key of another payment.
+            endAllowances(ofUsers: list.keys(ofEntriesWith: customer))
         }
-        if !keys.isEmpty { endAllowances(ofUsers: keys) }
     }
 
-    /// Has the leader remove them before the next payment, with a change that backtests see too.
+    /// They lift nothing from now on. The leader then removes them, with a change that the history keeps.
     mutating func endAllowances(ofUsers userKeys: [UInt64]) {
-        for var entry in allowances?.entries(of: userKeys) ?? [] {
-            entry.details.until = 0
-            lists[Allowances.list]?.values.put(entry)
+        guard var list = allowances else { return }
+        let entries = list.entries(of: userKeys)
+        guard !entries.isEmpty else { return }
+        for entry in entries {
+            // An entry needs one number, and no rule looks for its own key.
+            let empty = ListedValue(key: entry.value.key, keys: [entry.value.key], sealed: entry.value.sealed)
+            let details = ListEntryDetails(reason: entry.details.reason, until: 0)
+            list.values.put(ValueList.Value(value: empty, mark: entry.mark, details: details))
         }
-        noteFirstEnd()
+        setAllowances(list, updating: entries.flatMap { $0.value.keys + [$0.value.key] })
+        noteNewContent()
     }
 }
 
 extension DetectionRegistry.ValueList {
-    package func key(ofEntryWith number: UInt64) -> UInt64? {
-        values.values.first { $0.value.keys.contains(number) }?.value.key
+    package func keys(ofEntriesWith number: UInt64) -> [UInt64] {
+        guard values.hasNumber(number) else { return [] }
+        return values.values.filter { $0.value.keys.contains(number) }.map(\.value.key)
+    }
+}
+
+extension RegistryChange {
+    /// An allowance rests on payments that a node has read. An erasure since then comes after the allowance and would
+    /// have ended it, so the leader leaves that customer out.
+    ///
+    /// - Parameter count: the cluster's erasures until the payments were read.
+    /// - Returns: the answer, if nothing is left to do.
+    mutating func leaveOutCustomers(erasedAfter count: UInt64, _ state: ControlState) -> RegistryOutcome? {
+        guard case .addToList(let name, let values, let details) = self else { return nil }
+        let later = state.privacy.erasures.reversed().prefix { $0.number > count }
+        guard count + UInt64(later.count) == state.privacy.erasureCount else { return .refused(.preconditionFailed) }
+        let erased = Set(later.flatMap(\.userKeys))
+        let others = values.filter { !erased.contains($0.key) }
+        self = .addToList(name: name, values: others, details: details)
+        return others.isEmpty ? .unchanged(version: state.registry.list(name)?.mark.revision ?? 0) : nil
     }
 }

@@ -16,6 +16,10 @@ public struct Precondition: Sendable, Equatable {
     public var noneMatch: Versions?
     /// The change was sent before, so what speaks against it may be its own effect.
     var isRepeated = false
+    /// For an allowance: the cluster's erasures until its payments were read. From version 0.5 on.
+    var erasureCount: UInt64?
+
+    package init(erasureCount: UInt64) { self.erasureCount = erasureCount }
 
     public init(match: Versions? = nil, noneMatch: Versions? = nil) {
         self.match = match
@@ -59,12 +63,24 @@ extension Precondition {
 extension Precondition: ByteCodable {
     public static let minimumByteCount = 3
 
-    public func encode(into writer: inout ByteWriter) { writer.put(match, noneMatch, isRepeated) }
+    private static let repeatedFlag: UInt8 = 1
+    private static let erasuresFlag: UInt8 = 2
+
+    public func encode(into writer: inout ByteWriter) {
+        let flags = (isRepeated ? Self.repeatedFlag : 0) | (erasureCount == nil ? 0 : Self.erasuresFlag)
+        writer.put(match, noneMatch, flags)
+        if let erasureCount { writer.write(erasureCount) }
+    }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
         match = try reader.readOptional()
         noneMatch = try reader.readOptional()
-        isRepeated = try Bool(from: &reader)
+        let flags = try reader.read(UInt8.self)
+        guard flags <= Self.repeatedFlag | Self.erasuresFlag else {
+            throw MalformedBytes(offset: reader.offset, reason: "a precondition with the flags \(flags)")
+        }
+        isRepeated = flags & Self.repeatedFlag != 0
+        if flags & Self.erasuresFlag != 0 { erasureCount = try reader.read(UInt64.self) }
     }
 }
 

@@ -89,8 +89,8 @@ extension LedgerState {
                 if event.isNews {
                     profiles.fold(event)
                     profiles.count(event)
-                    control.registry.endAllowances(after: opened.label, of: event.payment)
                 }
+                control.registry.endAllowances(after: event, on: opened.label.id, ofUser: opened.label.userKey)
                 control.watches.count(event, of: opened.label.judged)
             }
             remember(opened.label, mark)

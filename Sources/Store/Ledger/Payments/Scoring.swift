@@ -20,6 +20,8 @@ struct Scoring: Decisions {
     private var lessons = Lessons()
     private var undecided = UndecidedEvents()
 
+    /// A label may have ended an allowance since the last payment.
+    private var followsReport = false
     private var tokens: [Token] = []
     /// In the order of the entry's payments.
     private(set) var judged: [Judge.Judged] = []
@@ -36,6 +38,10 @@ struct Scoring: Decisions {
     mutating func add(_ planned: PlannedEvent, at position: Int, of entry: OpenedPayments, to state: inout LedgerState)
     {
         let event = planned.event
+        if followsReport {
+            judge.adopt(state.control.registry)
+            followsReport = false
+        }
         if let own = ownModes?[position], own != mode {
             judgeWaiting(&state)
             mode = own
@@ -57,6 +63,7 @@ struct Scoring: Decisions {
     mutating func complete(_ report: OpenedReport, in state: inout LedgerState) -> OpenedReport {
         // To find out whether the report depends on the payments that wait would cost more than to judge them.
         if judged.count < tokens.count { judgeWaiting(&state) }
+        followsReport = true
         guard let position = report.undecidedPayment else { return report }
         return report.decided(as: KnownPayment(record(at: position), models))
     }

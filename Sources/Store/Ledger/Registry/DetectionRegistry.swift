@@ -154,9 +154,13 @@ public struct DetectionRegistry: Sendable, Equatable {
 
     mutating func noteChange() {
         revision += 1
+        noteNewContent()
+        updateModelInputs()
+    }
+
+    mutating func noteNewContent() {
         identity = Identity()
         noteFirstEnd()
-        updateModelInputs()
     }
 }
 

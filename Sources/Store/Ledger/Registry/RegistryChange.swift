@@ -104,8 +104,9 @@ extension RegistryChange: Change {
 
     public func resealed(by resealer: Resealer) -> Self { replacingTexts(resealer.text) }
 
-    public func prepare(for state: ControlState, by leader: LeaderView) -> RegistryOutcome? {
+    public mutating func prepare(for state: ControlState, by leader: LeaderView) -> RegistryOutcome? {
         if let refusal = Judge.refusal(of: self, in: state.clusterVersion) { return .refused(refusal) }
+        if let count = leader.precondition?.erasureCount { return leaveOutCustomers(erasedAfter: count, state) }
         guard let precondition = leader.precondition, !state.registry.meets(precondition, self) else { return nil }
         return precondition.decides(over: state.registry.outcome(of: self), self) ? .refused(.preconditionFailed) : nil
     }

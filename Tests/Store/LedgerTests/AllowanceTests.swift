@@ -1,0 +1,87 @@
+import Basics
+import Detection
+import Ledger
+import LedgerFixture
+import Security
+import Testing
+
+@Suite struct `An allowance` {
+    private static let rules = "rules: [{id: large, when: amount > 10, decision: review}]"
+    private let business: Business
+
+    init() throws { business = try Business(Self.rules) }
+
+    private func payment(of user: String) throws -> ProposedRecord {
+        business.record(try business.transaction("user_id=\(user)"))
+    }
+
+    private func allowance(for users: String...) throws -> RegistryChange {
+        let values = try users.map { user in
+            let record = try payment(of: user)
+            var bodies = BodyReader(sealer: business.ledger.sealer)
+            let event = try bodies.event(record.id, record.userKey, record.body, group: 0)
+            let scope = try #require(business.leader.registry.program.scope(ofRule: "large", for: event))
+            let keys = try #require(Allowances.keys(allowing: event, rules: [scope]))
+            return ListedValue(key: record.userKey, keys: keys, sealed: [1])
+        }
+        return .addToList(name: Allowances.list, values: values, details: ListEntryDetails(until: .max - 1))
+    }
+
+    private func erase(_ user: String, request: UInt64) throws {
+        let keys = [try payment(of: user).userKey]
+        try business.change(PrivacyChange.erase(request: request, userKeys: keys, payments: 0, unread: []))
+    }
+
+    /// As a node proposes it that has read the payments after so many erasures.
+    private func propose(_ change: RegistryChange, afterErasures count: UInt64) throws -> EncodedOutcome {
+        let precondition = try Precondition(decoding: Precondition(erasureCount: count).repeated.encoded)
+        let leader = LeaderView(sealer: business.ledger.sealer, members: [1], if: precondition)
+        return try business.commit(
+            business.leader.proposeAny(change, by: leader, author: "ada", nowMicroseconds: business.now))
+    }
+
+    private func decisions(_ users: String...) throws -> [Decision] {
+        try users.map { try business.tell("user_id=\($0)").decision }
+    }
+
+    @Test func `ends with a fraud label for the next payment of the same entry`() throws {
+        try business.change(try allowance(for: "ada", "bob"))
+        let records = try ["ada", "ada", "bob"].map(payment)
+        let fraud = ProposedLabel(
+            id: records[0].id, verdict: .fraud, source: "bank", labelledAtMicroseconds: ProposedLabel.undated)
+        let range = StreamRange(
+            partition: StreamPartition(topic: "payments", number: 0), clusterID: "kafka", expectedOffset: 0,
+            firstOffset: 0, lastOffset: 3, waits: StreamWaits(begun: [1]))
+        var group = ProposedGroup(
+            stream: StreamOrigin(range: range, offsets: [0, 2, 3], deadLetters: []), records: records, mayBeKnown: true)
+        group.reports = [ProposedReport(.label(fraud), after: 1, references: [], source: .init(origin: 0, offset: 1))]
+        let taken = try business.ledger.take([group], &business.leader, now: business.now)
+        _ = try business.commit(taken)
+        guard case .transactions(_, let groups, _)? = taken.command else {
+            Issue.record("the payments have no entry")
+            return
+        }
+        #expect(groups[0].records.map(\.ruling.decision) == [.approve, .review, .approve] && business.agrees)
+
+        business.leader = try LedgerState(
+            decoding: business.leader.encode(), configuration: business.leader.configuration)
+        #expect(try decisions("ada", "bob") == [.review, .approve])
+    }
+
+    @Test func `leaves out a customer who was erased after the payment was read`() throws {
+        try erase("ada", request: 1)
+        try erase("bob", request: 2)
+        _ = try propose(try allowance(for: "ada", "bob", "cy"), afterErasures: 1)
+        #expect(try decisions("ada", "bob", "cy") == [.approve, .review, .approve] && business.agrees)
+    }
+
+    @Test func `of an erased customer does not wait for a second person`() throws {
+        try business.change(AccessChange.requireApprovals)
+        try erase("bob", request: 1)
+        let alone = try propose(try allowance(for: "bob"), afterErasures: 0)
+        #expect(alone.decoded(as: RegistryChange.self)?.effect == .unchanged)
+        _ = try propose(try allowance(for: "bob", "cy"), afterErasures: 0)
+        let waiting = business.leader.approvals[1]?.change?.listedValues.map(\.key)
+        #expect(waiting == [try payment(of: "cy").userKey])
+    }
+}
