@@ -53,6 +53,21 @@ struct AllowanceRouteTests {
         }
     }
 
+    @Test("Any payment of a guest ends all of that guest's allowances")
+    func endsForGuest() async throws {
+        try await withStolenCards { gateway in
+            let device = ["device_id": "d1"]
+            for card in ["c1", "c2"] {
+                let id = try await pay(gateway, user: nil, card: card, device).id
+                try await gateway.send("POST", "/transactions/\(id)/allowance")
+            }
+            let later = try await pay(gateway, user: nil, device)
+            #expect(later.decision == "approve")
+            #expect(try await gateway.send("DELETE", "/transactions/\(later.id)/allowance")["changed"] as? Bool == true)
+            #expect(try await gateway.get("/allowances")["total"] as? Int == 0)
+        }
+    }
+
     @Test("A policy stays, and a second allowance adds to the first")
     func adds() async throws {
         try await withStolenCards { gateway in

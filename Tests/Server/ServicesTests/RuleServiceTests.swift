@@ -6,6 +6,7 @@ import Ledger
 import LedgerStore
 import ModelFixture
 import NodeFixture
+import Security
 import Services
 import TestSupport
 import Testing
@@ -96,6 +97,29 @@ import Testing
         try await pay(10)
         let sentences = try await backtest("rules: []").notTried ?? []
         #expect(sentences.count == 1 && sentences[0].hasPrefix("1 of 2 payments were decided before an erasure"))
+    }
+
+    @Test func `a backtest ends an allowance at its label, also within an entry`() async throws {
+        let rules = "rules: [{id: large, when: amount > 500, decision: review}]"
+        let coordinator = node.coordinator
+        try await put(rules)
+        try await pay(900)
+        var query = TransactionQuery(TransactionFilter())
+        query.consistency = .linearizable
+        let first = try #require(try await coordinator.payments.transactions(query).records.first)
+        _ = try await coordinator.allowances.allow(customerOf: first, days: 1, reason: nil, by: Author("bo"))
+        #expect(try await pay(900) == .approve)
+
+        let fraud = ProposedLabel(
+            id: first.id, verdict: .fraud, source: "bank", labelledAtMicroseconds: ProposedLabel.undated)
+        let next = ProposedRecord(
+            sealing: first.transaction, id: TransactionID(rawValue: first.id.rawValue + 1), isOccurrenceGiven: true,
+            coordinator.sealer, coordinator.blindIndex)
+        let groups = [ProposedGroup(reports: [.label(fraud)]), ProposedGroup(records: [next], mayBeKnown: false)]
+        _ = try await coordinator.commit(.groups(groups), by: Author("shop"))
+        let stored = try await coordinator.payments.transaction(next.id, consistency: .linearizable)
+        #expect(stored?.decision.decision == .review)
+        #expect(try await backtest(rules).changed == 0)
     }
 
     @Test func aModelBringsItsCounterAndABacktestRepeatsIt() async throws {

@@ -61,7 +61,10 @@ public struct AllowanceService: LedgerService {
     public func end(forCustomerOf payment: TransactionView, by author: Author) async throws(BackendError)
         -> ChangeReceipt
     {
-        try await coordinator.registry.change(.endAllowance(key(ofCustomerOf: payment)), author: author)
+        let list = try await coordinator.registry.current(.linearizable).registry.allowances
+        let own = key(ofCustomerOf: payment)
+        let keys = try list?.keys(ofCustomerOf: event(of: payment), userKey: own) ?? [own]
+        return try await coordinator.registry.change(.endAllowances(keys), author: author)
     }
 
     /// For a payment that retention has deleted.
@@ -70,7 +73,7 @@ public struct AllowanceService: LedgerService {
         guard let key = list?.keys(ofEntriesWith: Allowances.key(ofPayment: id.rawValue)).first else {
             throw .notFound(what: "transaction \(id)")
         }
-        return try await coordinator.registry.change(.endAllowance(key), author: author)
+        return try await coordinator.registry.change(.endAllowances([key]), author: author)
     }
 
     // MARK: Following verdicts
@@ -149,12 +152,7 @@ public struct AllowanceService: LedgerService {
     private func entry(
         for payment: TransactionView, _ rules: RuleProgram, _ receipt: inout AllowanceReceipt
     ) throws(BackendError) -> ListedValue? {
-        let body = TransactionBody.encode(payment.transaction, blindIndex)
-        guard
-            let event = try? body.withUnsafeBytes({
-                try TransactionBody.decodeEvent($0, texts: blindIndex, addresses: blindIndex)
-            })
-        else { throw .internal("the payment \(payment.id) can't be read") }
+        let event = try event(of: payment)
         let codes = payment.decision.reasonCodes.filter { !RuleProgram.isRemark($0) }
         let scopes = codes.map { rules.scope(ofRule: $0, for: event) }
         guard let keys = Allowances.keys(allowing: event, rules: scopes.compactMap(\.self)) else {
@@ -172,6 +170,16 @@ public struct AllowanceService: LedgerService {
         return ListedValue(
             key: key, keys: keys + [Allowances.key(ofPayment: payment.id.rawValue)],
             sealed: seal(payment.id.description, key))
+    }
+
+    private func event(of payment: TransactionView) throws(BackendError) -> PaymentEvent {
+        let body = TransactionBody.encode(payment.transaction, blindIndex)
+        guard
+            let event = try? body.withUnsafeBytes({
+                try TransactionBody.decodeEvent($0, texts: blindIndex, addresses: blindIndex)
+            })
+        else { throw .internal("the payment \(payment.id) can't be read") }
+        return event
     }
 
     private func key(ofCustomerOf payment: TransactionView) -> UInt64 { blindIndex.index(payment.customer, in: .user) }

@@ -24,7 +24,7 @@ public enum DetectionChange: Sendable, Equatable, CustomStringConvertible {
     case block(BlockKind, value: String, reason: String, until: Int64)
     case liftBlock(BlockID)
     /// By the customer's key.
-    case endAllowance(UInt64)
+    case endAllowances([UInt64])
     /// Stores a model on every node without using it.
     case pushModel([UInt8])
     case activateModel(ModelID)
@@ -57,7 +57,7 @@ public enum DetectionChange: Sendable, Equatable, CustomStringConvertible {
         case .deleteList(let name): "delete the list \(name)"
         case .block(let kind, _, _, let until): "block one \(kind.noun) until \(RFC3339.text(until))"
         case .liftBlock(let id): "lift the block of one \(id.kind.noun)"
-        case .endAllowance: "end an allowance"
+        case .endAllowances: "end an allowance"
         case .pushModel(let artifact): "push a model of \(artifact.count) bytes"
         case .activateModel(let id): "activate the model \(id)"
         case .shadowModel(let id?): "run the model \(id) in the shadow"
@@ -178,7 +178,7 @@ public struct RegistryService: LedgerService {
             let details = lists.details(reason: reason, until: until)
             return (.addToList(name: kind.list, values: [try lists.blockedValue(value, kind)], details: details), nil)
         case .liftBlock(let id): return (.removeFromList(name: id.kind.list, keys: [id.key]), nil)
-        case .endAllowance(let key): return (.removeFromList(name: Allowances.list, keys: [key]), nil)
+        case .endAllowances(let keys): return (.removeFromList(name: Allowances.list, keys: keys), nil)
         case .pushModel(let artifact):
             let id = try ModelService.modelID(of: artifact)
             return (.putModel(id: id, artifact: artifact), id)

@@ -45,13 +45,10 @@ extension DetectionRegistry {
     /// A new fraud of the customer ends an allowance, and so does the loss of the verdict that it rests on.
     package mutating func endAllowances(after label: LabelEvent, on id: TransactionID, ofUser userKey: UInt64) {
         guard let list = allowances, label.isNews, label.verdict != .legitimate else { return }
-        if label.verdict != .fraud {
+        if label.verdict == .fraud {
+            endAllowances(ofUsers: list.keys(ofCustomerOf: label.payment, userKey: userKey))
+        } else {
             endAllowances(ofUsers: list.keys(ofEntriesWith: Allowances.key(ofPayment: id.rawValue)))
-        } else if list[userKey] != nil {
-            endAllowances(ofUsers: [userKey])
-        } else if let customer = Allowances.customer(of: label.payment) {
-            // A guest's entry has the key of another payment.
-            endAllowances(ofUsers: list.keys(ofEntriesWith: customer))
         }
     }
 
@@ -72,6 +69,12 @@ extension DetectionRegistry {
 }
 
 extension DetectionRegistry.ValueList {
+    /// Each payment of a guest has another key, so a guest may have several entries.
+    package func keys(ofCustomerOf payment: PaymentEvent, userKey: UInt64) -> [UInt64] {
+        guard payment.userKey == 0, let guest = Allowances.customer(of: payment) else { return [userKey] }
+        return [userKey] + keys(ofEntriesWith: guest).filter { $0 != userKey }
+    }
+
     package func keys(ofEntriesWith number: UInt64) -> [UInt64] {
         guard values.hasNumber(number) else { return [] }
         return values.values.filter { $0.value.keys.contains(number) }.map(\.value.key)
