@@ -13,7 +13,7 @@ extension Observation {
     }
 
     /// More orders within an hour than a complaint explains.
-    var isInSpree: Bool { features[.count1h] - features[.declines1h] > 6 }
+    var isInSpree: Bool { features[.count1h] - features[.declines1h] - Float(stoppedInHour) > 6 }
 
     /// Whether it is a newcomer's ordinary payment, in a crowd on one network that mostly goes through.
     var isInOrdinaryCrowd: Bool {

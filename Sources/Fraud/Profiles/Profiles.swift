@@ -116,6 +116,7 @@ public struct Profiles: Sendable {
         if event.kind != .payment { Self.dropComparisons(of: event, from: &features) }
         var observation = Observation(features: features, token: token)
         observation.version = version
+        observation.stoppedInHour = retries.stoppedInHour
         (observation.coversHour, observation.coversDay) = covers
         observation.isDueForRecheck = event.kind == .payment && merchant?.state.isDueForRecheck(at: moment) == true
         return (observation, repeatsAtOrigin)

@@ -2,6 +2,7 @@ import Basics
 import Detection
 import Ledger
 import LedgerFixture
+import ModelFixture
 import Security
 import Testing
 
@@ -66,6 +67,33 @@ import Testing
         business.leader = try LedgerState(
             decoding: business.leader.encode(), configuration: business.leader.configuration)
         #expect(try decisions("ada", "bob") == [.review, .approve])
+    }
+
+    @Test func `lifts the model for six orders in an hour, however often the customer was blocked before`() throws {
+        try business.put(
+            "{counters: {all: {by: user, within: 1d}}, rules: [{id: large, when: counters.all >= 0, decision: block}]}")
+        let model = ModelFixture.model(seed: 1, review: 1e-9, block: 1e-9)
+        let id = try #require(ModelID(model.header.id))
+        try business.change(RegistryChange.putModel(id: id, artifact: model.encode()))
+        try business.change(RegistryChange.activateModel(id))
+        #expect(try business.tell("9x user_id=ada").decision == .block)
+        try business.change(try allowance(for: "ada"))
+        #expect(try business.tell("6x user_id=ada").decision == .approve)
+        #expect(try business.tell("user_id=ada").decision != .approve)
+    }
+
+    @Test(arguments: ["ada", ""]) func `meets no crowd that consists of its customer's retries`(user: String) throws {
+        try business.put(
+            """
+            version: 2
+            fields: {card: id}
+            rules:
+              - {id: stolen, when: card_frauds > 0, decision: block}
+              - {id: crowd, when: card_surge >= 5.5, decision: review}
+            """)
+        try business.tell("user_id=thief .card=c1 fraud")
+        for _ in 0..<9 { #expect(try !business.tell("user_id=\(user) device_id=d .card=c1").reasons.contains("crowd")) }
+        #expect(try business.tell("6x user_id=r# device_id=d .card=c1").reasons.contains("crowd"))
     }
 
     @Test func `leaves out a customer who was erased after the payment was read`() throws {

@@ -15,6 +15,8 @@ public struct Observation: Sendable {
     package var coversDay = true
     /// See `MerchantState.isDueForRecheck`.
     package var isDueForRecheck = false
+    /// The customer's attempts of the hour before that were blocked, as far as the profile has them.
+    package var stoppedInHour: UInt8 = 0
     /// The cluster's. The payment is judged as this version does it.
     package var version = ClusterVersion.latest
 

@@ -21,6 +21,7 @@ struct Payer {
     fileprivate(set) var repetition = Newcomers.Repetition.none
 
     var isUnknownGuest: Bool { isGuest && !isVouchedFor }
+    var repeatsOrder: Bool { repetition != .none }
 
     /// Only its mark is of use.
     init(of event: borrowing PaymentEvent, in version: ClusterVersion) {

@@ -13,6 +13,7 @@ struct Retries {
     private var declinesOfHour: Float = 0
     /// Other orders of 24 hours that ended with a decline.
     private var declinedOrders: Float = 0
+    private(set) var stoppedInHour: UInt8 = 0
 
     init() {}
 
@@ -23,8 +24,12 @@ struct Retries {
         var chain: UInt32 = 0
         for position in earlier.indices.reversed() {
             let attempt = earlier[position]
-            guard attempt.course == .declined || attempt.course == .waiting else { continue }
+            guard attempt.course != .wentThrough else { continue }
             let age = event.occurredAtMicroseconds - attempt.at
+            if attempt.course == .stopped {
+                if age < Limits.hourMicroseconds { stoppedInHour += 1 }
+                continue
+            }
             if attempt.course == .declined, age < Limits.hourMicroseconds { declinesOfHour += 1 }
             if let next = earlier[(position + 1)...].firstIndex(where: { $0.repeats(attempt) }) {
                 repeated |= 1 << position
