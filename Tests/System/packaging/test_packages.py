@@ -415,6 +415,38 @@ class TestInstallationPage(HostTest):
         self.assertEqual(redoubt(spare, "cluster status")["problems"], [])
 
 
+@only_full
+class TestGoLivePage(HostTest):
+    EXPORT = (
+        "id,Created date (UTC),Amount,Currency,Status,Captured,Customer ID,Customer Email,Card Fingerprint\n"
+        "ch_1,{day} 10:00:00,25.00,eur,Paid,true,cus_1,ada@example.org,f1\n"
+        "ch_2,{day} 11:00:00,40.00,eur,Paid,true,cus_2,grace@example.org,f2\n"
+    )
+
+    def test_its_commands_are_repeated_on_a_server(self) -> None:
+        page = (REPOSITORY / "docs/start/go-live.md").read_text()
+        steps = page[page.index("\n## 1. ") : page.index("\n## 5. ")]
+        changes = page[page.index("\n## 6. ") :]
+
+        def named(start: str) -> str:
+            return str(re.findall(f"`({re.escape(start)}[^`]*)`", changes)[0])
+
+        lines = "".join(re.findall(r"(?ms)^```sh\n(.*?)^```", steps)).replace("\\\n", "").splitlines()
+        commands = "\n".join(line for line in lines if re.search(r"(^|\()redoubt (?!console)|/webhooks/", line))
+        commands = commands.replace("examples/rules/shop.yaml", named("/usr/share/"))
+        commands = commands.replace("--key .redoubt/keys/token.secret", named("--key"))
+        commands = commands.replace(".redoubt/payments.csv", "/root/payments.csv")
+
+        host = self.host(1)
+        host.run(f"{INSTALL} /srv/redoubt.deb && redoubt setup")
+        host.path("/root/payments.csv").write_text(self.EXPORT.format(day=host.run("date -d yesterday +%F")))
+        host.run(f"echo '{named('deliveries:')}' >>{named('/etc/redoubt/node')} && {named('systemctl')}")
+        shop = f"SHOP_URL=https://10.0.0.5 {named('SHOP_WEBHOOK_SECRET=')}"
+        self.assertIn("All 2 payments", host.run(f"{named('source')}\n{shop}\n{commands}"))
+        self.assertEqual([webhook["name"] for webhook in ask(host, "/webhooks")["webhooks"]], ["shop"])
+        pay(host)
+
+
 class TestPackedFiles(ClusterTest):
     def test_archive_has_a_program_that_takes_a_payment(self) -> None:
         run("tar", "-xf", shared.archive, "-C", shared.folder)
