@@ -111,7 +111,7 @@ def export_payments() -> ResponseReturnValue:
             euros = 600 if number > 200 else euros
             dispute = f"fraudulent,{created + timedelta(days=10):%F %T}"
         card = fingerprint(f"pm_{buyer}")
-        payment = f"ch_old{number},{created:%F %T},{euros}.00,eur,Paid,true"
+        payment = f"ch_old{number},{created:%F %T},{euros}.{number % 4 * 25:02},eur,Paid,true"
         lines.append(f"{payment},{customer},reader{buyer}@example.org,{card},DE,{dispute}")
     return "\n".join(lines) + "\n", {"Content-Type": "text/csv"}
 

@@ -132,9 +132,11 @@ extension ErasureReceipt: CommandResult {
             ? "Complete: no node has the customer's data in its tables, log, checkpoints or snapshots."
             : "It waits for \(awaited). Look again with: redoubt users receipt \(number)\n"
                 + "While a member is away, the others keep their log for it. `redoubt cluster status` shows that."
-        let unknown = "\nThe cluster knew no such customer. Ids count in upper and lower case as they were sent."
-        return "Erasure \(number), requested by \(requestedBy) at \(requestedAt). Payments: \(payments).\n\(state)"
-            + (customerKnown == false ? unknown : "")
+        let unknown =
+            "The cluster knew no such customer. Ids count in upper and lower case as they were sent, "
+            + "and a guest's id is the payment's transaction_id.\n"
+        return (customerKnown == false ? unknown : "")
+            + "Erasure \(number), requested by \(requestedBy) at \(requestedAt). Payments: \(payments).\n\(state)"
     }
 }
 

@@ -94,7 +94,9 @@ final class SeparateLabels {
     }
 
     private static func staged(_ row: LabelRow) throws(TableError) -> StagedLabel {
-        guard let time = row.microseconds else { throw TableError("a label needs labelled_at") }
+        guard let time = row.microseconds else {
+            throw TableError("a label needs labelled_at; redoubt label --file takes labels without one")
+        }
         return try StagedLabel(isFraud: row.isFraud, source: row.source, at: time)
     }
 
