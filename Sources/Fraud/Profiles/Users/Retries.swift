@@ -24,12 +24,9 @@ struct Retries {
         var chain: UInt32 = 0
         for position in earlier.indices.reversed() {
             let attempt = earlier[position]
-            guard attempt.course != .wentThrough else { continue }
             let age = event.occurredAtMicroseconds - attempt.at
-            if attempt.course == .stopped {
-                if age < Limits.hourMicroseconds { stoppedInHour += 1 }
-                continue
-            }
+            if attempt.course == .stopped, age < Limits.hourMicroseconds { stoppedInHour += 1 }
+            guard attempt.course == .declined || attempt.course == .waiting else { continue }
             if attempt.course == .declined, age < Limits.hourMicroseconds { declinesOfHour += 1 }
             if let next = earlier[(position + 1)...].firstIndex(where: { $0.repeats(attempt) }) {
                 repeated |= 1 << position
