@@ -41,7 +41,7 @@ struct NodeBackend: GatewayBackend, NodePart {
 
     func makeServices() -> LedgerServices {
         LedgerServices(
-            coordinator, entrance: PaymentEntrance(coordinator, shard: core.shard, topic: postToTopic),
+            coordinator, entrance: PaymentEntrance(coordinator, shard: { [core] in core.shard }, topic: postToTopic),
             access: core.access, backtests: core.backtests, suggestions: core.suggestions)
     }
 

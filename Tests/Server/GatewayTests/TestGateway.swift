@@ -31,7 +31,7 @@ struct TestGateway {
         let backend = MemoryBackend()
         let coordinator = node.coordinator
         let ledgerServices = LedgerServices(
-            coordinator, entrance: PaymentEntrance(coordinator, shard: shard, topic: backend.intercept),
+            coordinator, entrance: PaymentEntrance(coordinator, shard: { shard }, topic: backend.intercept),
             access: node.access, backtests: BacktestService(coordinator), suggestions: SuggestionService(coordinator))
         let lastIndex = node.lastIndex
         defer {

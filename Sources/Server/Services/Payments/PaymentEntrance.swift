@@ -11,13 +11,15 @@ public struct PaymentEntrance: Sendable {
     /// Writes a submission into the topic, and returns once the brokers have it. Nil: the topic is not to be used now.
     package typealias Topic = @Sendable (Submission) async throws(BackendError) -> SubmissionReceipt?
 
-    public let shard: ClusterShard
+    /// It changes when the majority of the nodes has other settings.
+    public var shard: ClusterShard { currentShard() }
+    private let currentShard: @Sendable () -> ClusterShard
     private let coordinator: Coordinator
     private let topic: Topic?
 
-    package init(_ coordinator: Coordinator, shard: ClusterShard, topic: Topic?) {
+    package init(_ coordinator: Coordinator, shard: @escaping @Sendable () -> ClusterShard, topic: Topic?) {
         self.coordinator = coordinator
-        self.shard = shard
+        currentShard = shard
         self.topic = topic
     }
 
@@ -41,6 +43,7 @@ public struct PaymentEntrance: Sendable {
     /// The first step alone, for an import.
     public func admit(_ payments: inout [SubmittedTransaction], for purpose: IntakePurpose) async throws {
         try await coordinator.prepare(&payments, for: purpose)
+        let shard = shard
         guard shard.partitioner != nil else { return }
         let owners = payments.lazy.map { shard.owner(ofCustomer: $0.transaction.userID) }
         guard let foreign = owners.first(where: { $0 != shard.number }) else { return }

@@ -23,7 +23,7 @@ public enum DetectionChange: Sendable, Equatable, CustomStringConvertible {
     /// Changes nothing if the value is blocked for as long already.
     case block(BlockKind, value: String, reason: String, until: Int64)
     case liftBlock(BlockID)
-    /// By the customer's key.
+    /// By the keys of one customer.
     case endAllowances([UInt64])
     /// Stores a model on every node without using it.
     case pushModel([UInt8])
