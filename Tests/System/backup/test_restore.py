@@ -117,6 +117,8 @@ class Restores(ClusterTest):
             self.assertEqual(process.returncode, -9)
             delay, kills = 1.05 * delay + 0.002, kills + 1
         self.assertGreater(kills, 3)
+        # The scripts stop only the nodes in their list.
+        cluster.script("down")
         (cluster.home / "nodes").write_text("1\n")
         cluster.script("up", "--no-sample")
         eventually("the failure", lambda: "is it mounted" in str(cluster.redoubt("backup", "status")["log"]))

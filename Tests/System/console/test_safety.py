@@ -17,8 +17,9 @@ NAMES = [
     "=1+1 " + "long " * 20 + "name",
 ]
 # The elements that have this text where its direction could change the order of what stands beside it.
+# The editor's coloured copy must lie exactly behind its textarea.
 LOOSE = """(text => {
-    const isIsolated = holder => holder.closest('bdi, [dir=auto], option, textarea, title')
+    const isIsolated = holder => holder.closest('bdi, [dir=auto], option, textarea, .editor .copy, title')
         || holder.textContent.trim() === text && getComputedStyle(holder).display !== 'inline'
     const texts = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT)
     const found = []

@@ -370,7 +370,7 @@ class Export(ImportTest):
     def check_columns_that_were_ignored(self, cluster: Cluster) -> None:
         """Version 0.2 stored such rows as if the last three columns had other names."""
         file = self.folder / "old.csv"
-        rows = ["1,2024-01-02,ada,7,1,IL,o1,refund,declined"] * 2 + ["2,2024-01-02,ada,7,1,,o2,debit,ok"]
+        rows = ["1,2024-01-02,ada,7,1,IL,o1,refund,declined"] * 2 + ["2,2024-01-02,ada,7,1,,o2,debit,"]
         for names in ("a,b,c", "reference,kind,outcome"):
             file.write_text("\n".join([f"tx_id,timestamp,customer_id,merchant_id,amount,country,{names}", *rows]))
             result = cluster.redoubt("import", file)
