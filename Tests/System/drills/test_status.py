@@ -24,14 +24,15 @@ class Status(ClusterTest):
         """Whatever its exit code."""
         return json.loads(self.nodes.run("bash", "-c", '"$0" cluster status --json || true', PROGRAM))
 
-    def find(self, kind):
-        return next((problem for problem in self.status()["problems"] if problem["kind"] == kind), None)
+    def find(self, kind, detail=""):
+        problems = self.status()["problems"]
+        return next((problem for problem in problems if problem["kind"] == kind and detail in problem["detail"]), None)
 
     def shows(self, kind, detail, step):
         began = time.monotonic()
-        problem = eventually(f"the problem {kind}", lambda: self.find(kind))
+        # A lost target may first show as the node's own problem, which has the same kind as that of the log.
+        problem = eventually(f"the problem {kind} with '{detail}'", lambda: self.find(kind, detail))
         print(f"{kind} shows after {time.monotonic() - began:.0f} s: {problem['detail']}")
-        self.assertIn(detail, problem["detail"])
         self.assertIn(step, problem["next_step"])
         self.assertEqual(self.nodes.metric(f'redoubt_problem{{kind="{kind}"}}'), 1)
         if problem["ends_protection"]:
