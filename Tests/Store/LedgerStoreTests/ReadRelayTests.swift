@@ -95,6 +95,23 @@ private final class DirectNetwork: RelayNetwork {
         #expect(error?.message == "the server does not answer")
     }
 
+    @Test func `ends at its deadline if its database freezes after the others have refused`() async throws {
+        networkOfOther.refusal.withLock { $0 = "frozen too" }
+        let body: LedgerStore.ReadBody<Int> = { [server, networkOfOther] connection in
+            if connection.remote == nil {
+                guard networkOfOther.checks.withLock({ $0 > 0 }) else {
+                    throw PostgresError(.connectionLost, "for a moment", isConnectionLost: true)
+                }
+                server.freeze()
+            }
+            return (try connection.query("SELECT 1").rowCount, .zero)
+        }
+        let error = await #expect(throws: PostgresError.self) {
+            try await self.own.relaying { try await self.own.read(body) }
+        }
+        #expect(error?.message == "the server does not answer")
+    }
+
     @Test func `asks a member again whose database is slow`() async throws {
         let otherServer = try PostgresInstance()
         let slow = try openStore(try otherServer.makeDatabase(), scene.log)

@@ -49,12 +49,13 @@ final class ReadRelay: Sendable {
         server = RelayServer(store: store, watch: watch, network: network)
     }
 
-    /// Nil if the read is left to this node's database.
+    /// Nil if there is no member to ask, which leaves the read to this node's database.
     func read<Value: Sendable>(
         atLeast: LogIndex, deadline: ContinuousClock.Instant, in pool: PostgresPool,
         _ body: @escaping LedgerStore.ReadBody<Value>
     ) async throws -> Value? {
         var peers = network.peers
+        guard !peers.isEmpty || watch.isSilent else { return nil }
         if let preferred = state.withLock({ $0.preferred }), let index = peers.firstIndex(of: preferred) {
             peers.swapAt(0, index)
         }
@@ -80,12 +81,24 @@ final class ReadRelay: Sendable {
                 }
             }
         }
-        // A query would hang far beyond the deadline.
-        while watch.isSilent {
-            guard ContinuousClock.now < deadline else { throw SilenceWatch.silence }
-            try await Task.sleep(for: .milliseconds(25))
+        return try await waitForOwnDatabase(atLeast: atLeast, deadline: deadline, in: pool, body)
+    }
+
+    /// The read stays under the watch: at a silent server it would hang far beyond its deadline.
+    private func waitForOwnDatabase<Value: Sendable>(
+        atLeast: LogIndex, deadline: ContinuousClock.Instant, in pool: PostgresPool,
+        _ body: @escaping LedgerStore.ReadBody<Value>
+    ) async throws -> Value {
+        while true {
+            do {
+                guard !watch.isSilent else { throw SilenceWatch.silence }
+                return try await store.readOwnDatabase(atLeast: atLeast, deadline: deadline) {
+                    try await watch.run(in: pool, body)
+                }
+            } catch let error as PostgresError where error == SilenceWatch.silence && ContinuousClock.now < deadline {
+                try await Task.sleep(for: .milliseconds(25))
+            }
         }
-        return nil
     }
 
     /// Nil if this node's database can't answer soon.
