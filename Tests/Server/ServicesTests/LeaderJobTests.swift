@@ -137,6 +137,21 @@ import Testing
         #expect(try await shop.coordinator.control().registry.allowances == nil)
     }
 
+    @Test(arguments: [false, true])
+    func `an allowance does not outlast a fraud label that came after the payment was read`(fourEyes: Bool) async throws
+    {
+        try await shop.pay([try shop.payment(0, amount: 900)])
+        let (id, coordinator) = (ImportingShop.id(0), shop.coordinator)
+        if fourEyes { try await coordinator.change(AccessChange.requireApprovals) }
+        let payment = try #require(try await coordinator.payments.transaction(id, consistency: .linearizable))
+        let fraud = ProposedLabel(
+            id: id, verdict: .fraud, source: "bank", labelledAtMicroseconds: ProposedLabel.undated)
+        _ = try await coordinator.commit(.labels([fraud]), by: Author("shop"))
+        _ = try await coordinator.allowances.allow(customerOf: payment, days: 7, reason: nil, by: Author("ada"))
+        let state = try await coordinator.control(.linearizable)
+        #expect(state.registry.allowances == nil && state.approvals.pending.isEmpty)
+    }
+
     @Test func `retention deletes two rows without a rest for each payment that comes`() async throws {
         try await shop.importing(try (0..<100).map { try shop.payment($0, amount: 9, daysAgo: 31) }, as: "old")
         _ = try await shop.coordinator.privacy.setRetention(

@@ -103,6 +103,13 @@ import Testing
         #expect(try decisions("ada", "bob", "cy") == [.approve, .review, .approve] && business.agrees)
     }
 
+    @Test func `that waits for a second person is dropped at a fraud of its customer`() throws {
+        try business.change(AccessChange.requireApprovals)
+        for user in ["ada", "bob"] { _ = try propose(try allowance(for: user), afterErasures: 0) }
+        try business.tell("user_id=ada fraud")
+        #expect([1, 2].map { business.leader.approvals[$0]?.state } == [.dropped, .pending] && business.agrees)
+    }
+
     @Test func `of an erased customer does not wait for a second person`() throws {
         try business.change(AccessChange.requireApprovals)
         try erase("bob", request: 1)

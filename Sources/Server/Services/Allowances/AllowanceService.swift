@@ -93,7 +93,7 @@ public struct AllowanceService: LedgerService {
                 // A repetition gets its first answer, whatever labels have come since.
                 if author.first != nil { part = try await coordinator.recognise(part) }
                 let notErased = try await noFurtherErasure()
-                let some = try await payments(blockedAmong: Array(ids[start...].prefix(Self.paymentsAtOnce)))
+                let some = try await payments(Array(ids[start...].prefix(Self.paymentsAtOnce)), with: .block)
                     .filter { part.first != nil || $0.label?.verdict == .legitimate }
                 blocked.formUnion(some.map(\.id))
                 try await allow(some, if: notErased, days: Self.usualDays, reason: nil, by: part, &receipt)
@@ -113,8 +113,10 @@ public struct AllowanceService: LedgerService {
         Precondition(erasureCount: try await coordinator.control(.linearizable).privacy.erasureCount)
     }
 
-    private func payments(blockedAmong ids: [TransactionID]) async throws(BackendError) -> [TransactionView] {
-        var filter = TransactionFilter(decision: .block)
+    private func payments(_ ids: [TransactionID], with decision: Decision? = nil) async throws(BackendError)
+        -> [TransactionView]
+    {
+        var filter = TransactionFilter(decision: decision)
         filter.ids = ids
         var query = TransactionQuery(filter)
         query.limit = ids.count
@@ -144,8 +146,25 @@ public struct AllowanceService: LedgerService {
         } else if case .refused(let refusal)? = made.outcome.decoded(as: RegistryChange.self) {
             throw .conflict(code: .tooManyLists, detail: "\(refusal)")
         }
+        try await endIfRelabelled(payments, request: made.outcome.decoded(as: AccessChange.self))
         receipt.customers += Set(values.map(\.key)).count
         receipt.until = RFC3339.text(try made.memo(as: Int64.self))
+    }
+
+    /// A label that came while the allowance was on its way had nothing to end yet.
+    private func endIfRelabelled(_ payments: [TransactionView], request: AccessOutcome?) async throws(BackendError) {
+        let labelled = Set(payments.filter { $0.label != nil }.map(\.id))
+        let relabelled = try await self.payments(payments.map(\.id)).filter { payment in
+            payment.label.map { $0.verdict == .fraud } ?? labelled.contains(payment.id)
+        }
+        guard !relabelled.isEmpty else { return }
+        if case .held(let id, _)? = request {
+            try await coordinator.change(AccessChange.close(request: id, .reject, note: ChangeRequest.relabelledNote))
+        } else if let list = try await coordinator.registry.current(.linearizable).registry.allowances {
+            let keys = relabelled.flatMap { list.keys(ofEntriesWith: Allowances.key(ofPayment: $0.id.rawValue)) }
+            guard !keys.isEmpty else { return }
+            try await coordinator.change(RegistryChange.removeFromList(name: Allowances.list, keys: keys))
+        }
     }
 
     /// Nil if the customer could not be recognised again.

@@ -35,7 +35,7 @@ extension ControlState {
     /// With four eyes on, the request that takes the place of a change. Nil if that needs no approval, can't be made or
     /// changes nothing.
     func request(for change: some Change, by leader: LeaderView) -> AccessChange? {
-        guard approvals.isRequired, var change = change as? RegistryChange, change.summaryForApproval != nil,
+        guard approvals.isRequired, var change = change as? RegistryChange,
             change.prepare(for: self, by: leader) == nil, let summary = change.summaryForApproval,
             registry.outcome(of: change).effect == .changed
         else { return nil }

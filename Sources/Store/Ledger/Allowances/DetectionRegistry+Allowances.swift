@@ -42,14 +42,9 @@ extension DetectionRegistry {
         }
     }
 
-    /// A new fraud of the customer ends an allowance, and so does the loss of the verdict that it rests on.
     package mutating func endAllowances(after label: LabelEvent, on id: TransactionID, ofUser userKey: UInt64) {
-        guard let list = allowances, label.isNews, label.verdict != .legitimate else { return }
-        if label.verdict == .fraud {
-            endAllowances(ofUsers: list.keys(ofCustomerOf: label.payment, userKey: userKey))
-        } else {
-            endAllowances(ofUsers: list.keys(ofEntriesWith: Allowances.key(ofPayment: id.rawValue)))
-        }
+        guard let list = allowances, let doubt = Doubt(label, on: id, ofUser: userKey) else { return }
+        endAllowances(ofUsers: list.keys(concernedBy: doubt))
     }
 
     /// They lift nothing from now on. The leader then removes them, with a change that the history keeps.
@@ -68,11 +63,55 @@ extension DetectionRegistry {
     }
 }
 
+extension Approvals {
+    /// What ends an allowance also ends the request for one.
+    mutating func dropAllowances(after label: LabelEvent, on id: TransactionID, ofUser userKey: UInt64, at time: Int64)
+    {
+        guard !pending.isEmpty, let doubt = Doubt(label, on: id, ofUser: userKey) else { return }
+        close(as: .dropped, note: ChangeRequest.relabelledNote, at: time) { request in
+            guard case .addToList(Allowances.list, let values, _)? = request.change else { return false }
+            return values.contains { $0.key == doubt.userKey || doubt.number.map($0.keys.contains) == true }
+        }
+    }
+}
+
+extension ChangeRequest {
+    package static let relabelledNote = "it names a customer whose payment has got another label"
+}
+
+/// Names the allowances that end: the entry with this key, and those with this number.
+private struct Doubt {
+    var userKey: UInt64?
+    var number: UInt64?
+
+    init(aboutCustomerOf payment: PaymentEvent, userKey: UInt64) {
+        self.userKey = userKey
+        number = payment.userKey == 0 ? Allowances.customer(of: payment) : nil
+    }
+
+    /// A new fraud of the customer ends an allowance, and so does the loss of the verdict that it rests on.
+    init?(_ label: LabelEvent, on id: TransactionID, ofUser userKey: UInt64) {
+        guard label.isNews, label.verdict != .legitimate else { return nil }
+        if label.verdict == .fraud {
+            self.init(aboutCustomerOf: label.payment, userKey: userKey)
+        } else {
+            self.init(aboutPayment: id)
+        }
+    }
+
+    private init(aboutPayment id: TransactionID) { number = Allowances.key(ofPayment: id.rawValue) }
+}
+
 extension DetectionRegistry.ValueList {
     /// Each payment of a guest has another key, so a guest may have several entries.
     package func keys(ofCustomerOf payment: PaymentEvent, userKey: UInt64) -> [UInt64] {
-        guard payment.userKey == 0, let guest = Allowances.customer(of: payment) else { return [userKey] }
-        return [userKey] + keys(ofEntriesWith: guest).filter { $0 != userKey }
+        keys(concernedBy: Doubt(aboutCustomerOf: payment, userKey: userKey))
+    }
+
+    fileprivate func keys(concernedBy doubt: Doubt) -> [UInt64] {
+        let others = doubt.number.map(keys(ofEntriesWith:)) ?? []
+        guard let userKey = doubt.userKey else { return others }
+        return [userKey] + others.filter { $0 != userKey }
     }
 
     package func keys(ofEntriesWith number: UInt64) -> [UInt64] {

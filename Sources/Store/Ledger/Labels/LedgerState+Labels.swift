@@ -90,7 +90,9 @@ extension LedgerState {
                     profiles.fold(event)
                     profiles.count(event)
                 }
-                control.registry.endAllowances(after: event, on: opened.label.id, ofUser: opened.label.userKey)
+                let (id, userKey) = (opened.label.id, opened.label.userKey)
+                control.registry.endAllowances(after: event, on: id, ofUser: userKey)
+                control.approvals.dropAllowances(after: event, on: id, ofUser: userKey, at: time)
                 control.watches.count(event, of: opened.label.judged)
             }
             remember(opened.label, mark)
