@@ -31,7 +31,7 @@ extension RegistryChange: SimulatedChange {
         [
             operation { clients, _ in clients.ruleChange() }, operation(weight: 3) { $0.listChange($1) },
             operation { $0.blockChange($1) }, operation { clients, _ in clients.rankingChange() },
-            operation { $0.allowanceChange($1) },
+            LedgerClients.Operation { $0.changeAllowance(at: $1, $2) },
             LedgerClients.Operation(weight: 3) { $0.changeModels(at: $1, $2.sequencer.state.registry) },
             operation { clients, _ in .changePlaceholders(clients.placeholders()) },
         ]
@@ -232,20 +232,26 @@ extension LedgerClients {
             details: ListEntryDetails(reason: SealedText(key: 1, sealed: sealed("a case", 1, node)), until: until))
     }
 
-    /// Lifts the rule `large` for a customer's payments of any amount.
-    fileprivate func allowanceChange(_ node: LedgerMachine.Process) -> RegistryChange? {
-        guard version >= .v0_5 else { return nil }
+    fileprivate func changeAllowance(at machine: LedgerMachine, _ node: LedgerMachine.Process) {
+        guard version >= .v0_5 else { return }
         let key = random.pick(Self.userKeys)
-        guard random.chance(percent: 80) else { return .removeFromList(name: Allowances.list, keys: [key]) }
+        let end = RegistryChange.removeFromList(name: Allowances.list, keys: [key])
+        send(random.chance(percent: 80) ? allowance(for: key, node) : .change(author: "bob", end), to: machine)
+    }
+
+    /// Lifts the rule `large` for a customer's payments of any amount. It rests on what the node knows now.
+    func allowance(for key: UInt64, _ node: LedgerMachine.Process) -> Proposal {
         let event = PaymentEvent(
             userKey: key, merchantKey: 1, amountMinor: 100_000, currency: CurrencyTag("EUR")!, minorUnitExponent: 2,
             occurredAtMicroseconds: 0)
         let scope = try! RuleProgram(yaml: Self.rules(limit: 200)).scope(ofRule: "large", for: event)!
         let keys = Allowances.keys(allowing: event, rules: [scope])!
         let until = world.time.now + random.pick([2_000_000, SimulatedTime.day, 30 * SimulatedTime.day])
-        return .addToList(
+        let change = RegistryChange.addToList(
             name: Allowances.list, values: [ListedValue(key: key, keys: keys, sealed: sealed("a payment", key, node))],
             details: ListEntryDetails(until: until))
+        let erasures = node.sequencer.state.privacy.erasureCount
+        return .change(author: random.pick(["ada", "bob"]), change, if: Precondition(erasureCount: erasures))
     }
 
     fileprivate func webhookChange(_ node: LedgerMachine.Process) -> DeliveryChange {

@@ -25,6 +25,7 @@ extension LedgerClients {
         else { return send(.change(author: "ada", erasure), to: machine) }
         // The model knows an import by its first label.
         let other = ImportedLabel(label(of: anyID(), node, isDated: true), after: 1)
+        let lateAllowance = version >= .v0_5 ? [allowance(for: user, node)] : []
         sendInTurn(
             [
                 .labels([label(of: last.id, node)]),
@@ -32,7 +33,7 @@ extension LedgerClients {
                 .outcomes([OutcomeReport(id: last.id, outcome: .authorised, code: nil)]),
                 .import(ProposedImport(records: [last.record(node)], labels: [other])),
                 .labels([label(of: last.id, node)]),
-            ], to: machine)
+            ] + lateAllowance, to: machine)
     }
 
     /// Each when the one before it has its answer.

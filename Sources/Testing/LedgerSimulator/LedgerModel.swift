@@ -77,6 +77,8 @@ struct LedgerModel {
     var latestEvent: Int64 = 0
     /// The customers who have not come back.
     var erasedUsers: Set<UInt64> = []
+    /// The number of each customer's last erasure.
+    var lastErasures: [UInt64: UInt64] = [:]
     /// Counts the changes of the above.
     private(set) var changes = 0
 
@@ -133,6 +135,12 @@ struct LedgerModel {
             try require(take.command == nil, "upgrade: a change is made before the cluster has its version")
         case (.change(_, RegistryChange.addToList(Allowances.list, _, _), _), _) where version < .v0_5:
             try require(take.command == nil, "upgrade: a customer is allowed before the cluster has version 0.5")
+        case (.change(_, RegistryChange.addToList(Allowances.list, let values, _), let precondition), _)
+        where values.allSatisfy({ lastErasures[$0.key] ?? 0 > precondition?.erasureCount ?? .max }):
+            count(Counted.allowedTooLate)
+            if case .change? = take.command {
+                throw Violation(description: "erasure: a customer is allowed for a payment that was erased")
+            }
         case (.change(_, RegistryChange.putModel, _), _) where version < .latest:
             try require(take.command == nil, "upgrade: a model is stored before the cluster knows its features")
         case (.change(_, let removal as DeadLetterRemoval, _), _): follow(removal)
@@ -181,6 +189,7 @@ struct LedgerModel {
             delete(at: observed.at) { users.contains($1.user) }
             letters.removeAll { $0.user.map(users.contains) ?? false }
             for user in users {
+                lastErasures[user] = UInt64(settings.erasures.count)
                 paymentsOfUsers[user] = nil
                 forgottenPayments[user] = nil
                 lastPayments[user] = nil

@@ -49,6 +49,10 @@ struct ModelSettings: Equatable {
 
     mutating func endAllowances(of users: [UInt64]) {
         for user in users where allows(user) { lists[Allowances.list]?[user] = 0 }
+        requests = requests.filter { _, request in
+            guard case .addToList(Allowances.list, let values, _)? = request.change else { return true }
+            return !values.contains { users.contains($0.key) }
+        }
     }
 
     mutating func follow(_ observed: ObservedTake) throws(Violation) {
@@ -175,6 +179,8 @@ struct ModelSettings: Equatable {
             try require(keys, is: lists[name].map { Set($0.keys) }, "content: the set of a list's entries")
         }
         try require(state.control.analystsMayBlock, is: analystsMayBlock, "content: whether analysts may block")
+        try require(
+            state.approvals.pending.allSatisfy { requests[$0.id] != nil }, "four eyes: a request waits that has ended")
         try require(state.approvals.isRequired, is: needsApproval, "content: the setting of four eyes")
         try require(Set(state.revocations.all.map(\.target)), is: revoked, "content: the set of revocations")
         let receivers = state.deliveries.webhooks.mapValues {

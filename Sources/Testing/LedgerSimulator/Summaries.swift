@@ -23,6 +23,7 @@ enum Counted {
     static let recounted = "a counter was recounted"
     static let carried = "a model's counter was recounted"
     static let allowed = "an allowance lifted a rule"
+    static let allowedTooLate = "an allowance came after its customer's erasure"
     static let blocked = "a block stopped a payment"
     static let withdrawn = "a label was taken back"
     static let reportRestored = "a report counted again"
@@ -51,7 +52,7 @@ enum Counted {
         [
             clockOff, undo, snapshot, lookUp, storedAgain, droppedUnread, expired, recounted, blocked,
             withdrawn, reportRestored, amended, resent, carried, interleaved, waitEnded, importUndone, settled,
-            reportedWithPayment, secondEntry, secondEntryUndone,
+            reportedWithPayment, secondEntry, secondEntryUndone, allowed, allowedTooLate,
         ]
         + [cacheFull, writeFailed, checkpointCut, storeOpened, idSwept, erasureSwept]
         + (entries + ControlState.kinds.filter { $0 != RecallStep.self }.map { $0.kind.name }).map(entry)

@@ -17,7 +17,7 @@ public struct Precondition: Sendable, Equatable {
     /// The change was sent before, so what speaks against it may be its own effect.
     var isRepeated = false
     /// For an allowance: the cluster's erasures until its payments were read. From version 0.5 on.
-    var erasureCount: UInt64?
+    package private(set) var erasureCount: UInt64?
 
     package init(erasureCount: UInt64) { self.erasureCount = erasureCount }
 
