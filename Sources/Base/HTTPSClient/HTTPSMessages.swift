@@ -104,6 +104,8 @@ package struct HTTPSResponse: Sendable {
         let faults = (object["errors"] as? [[String: Any]] ?? []).prefix(3).map { fault in
             let line = (fault["line"] as? Int).map(place)
             let parts = [line, fault["field"] as? String].compactMap { $0 }
+            // The detail of a single invalid field says the same.
+            if words.last == "\(parts.joined()) \(fault["detail"] ?? "")" { return "" }
             return " [\(parts.joined(separator: ", ")): \(fault["detail"] ?? "")]"
         }
         return words.joined(separator: ": ") + faults.joined()

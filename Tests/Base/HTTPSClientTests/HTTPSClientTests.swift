@@ -90,6 +90,8 @@ struct HTTPSClientTests {
                     {"title":"Fields are invalid","detail":"nothing was taken","errors":[{"line":3,"field":"amount","detail":"is negative"}]}
                     """))
         #expect(response.problem == "Fields are invalid: nothing was taken [line 3, amount: is negative]")
+        let single = #"{"title":"Invalid","detail":"id is odd","errors":[{"field":"id","detail":"is odd"}]}"#
+        #expect(HTTPSResponse(body: ByteBuffer(string: single)).problem == "Invalid: id is odd")
     }
 }
 
