@@ -96,6 +96,23 @@ import Testing
         #expect(try business.tell("6x user_id=r# device_id=d .card=c1").reasons.contains("crowd"))
     }
 
+    @Test(arguments: ["user_id=ada amount=4#", "user_id="])
+    func `meets no crowd on a card or a device after other retries`(attempt: String) throws {
+        try business.put(
+            """
+            version: 2
+            fields: {card: id}
+            rules:
+              - {id: stolen, when: card_frauds > 0, decision: block}
+              - {id: crowd, when: card_surge >= 5.5 or device_strangers >= 3, decision: review}
+            """)
+        try business.tell("user_id=thief .card=c1 fraud")
+        for number in 1...9 {
+            let story = attempt.replacing("#", with: "\(number)") + " device_id=d .card=c1"
+            #expect(try !business.tell(story).reasons.contains("crowd"))
+        }
+    }
+
     @Test func `leaves out a customer who was erased after the payment was read`() throws {
         try erase("ada", request: 1)
         try erase("bob", request: 2)

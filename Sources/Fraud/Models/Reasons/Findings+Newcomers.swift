@@ -14,9 +14,12 @@ extension Findings {
     var detailCrowd: Finding? {
         for detail in SharedDetail.allCases {
             guard let surge = self[detail.surge], surge >= 2.5, let users = self[detail.users] else { continue }
-            return Finding(
-                topic: .detailCrowd, strength: min(Mathematics.log2(Float(surge)), 5),
-                text: "\(Words.decimal(users)) customers with this \(detail.noun), and unusually many of them new")
+            // Those who were stopped are not among its customers.
+            let text =
+                users < surge.rounded(.down)
+                ? "unusually many new customers have tried this \(detail.noun)"
+                : "\(Words.decimal(users)) customers with this \(detail.noun), and unusually many of them new"
+            return Finding(topic: .detailCrowd, strength: min(Mathematics.log2(Float(surge)), 5), text: text)
         }
         return nil
     }

@@ -21,7 +21,10 @@ struct Payer {
     fileprivate(set) var repetition = Newcomers.Repetition.none
 
     var isUnknownGuest: Bool { isGuest && !isVouchedFor }
-    var repeatsOrder: Bool { repetition != .none }
+    /// A value with known frauds does not keep the customers who were stopped, so only this shows that one is back.
+    var triesAgain: Bool {
+        repetition != .none || visit.acquaintance == .firstDay || visit.acquaintance == .returningAgain
+    }
 
     /// Only its mark is of use.
     init(of event: borrowing PaymentEvent, in version: ClusterVersion) {
@@ -47,7 +50,12 @@ struct Payer {
 
     fileprivate func isReturningGuest(_ event: borrowing PaymentEvent, _ records: borrowing Records) -> Bool {
         guard isGuest, event.deviceKey != 0 else { return false }
-        if let card = event.key(of: .card) { return records.read(card) { $0.origin?.value.has(mark) == true } }
+        if let card = event.key(of: .card) {
+            return records.read(card) { record in
+                guard let profile = record.origin?.value else { return false }
+                return profile.has(mark) || triesAgain && profile.frauds(at: event.timeUpToArrival) > 0
+            }
+        }
         // The card may come only with the outcome.
         guard let email = event.key(of: .email), records.read(email, { $0.origin?.value.has(mark) == true }) else {
             return false
@@ -67,13 +75,13 @@ extension Profiles {
             payer.visit = records.read(RecordKey(.user, event.userKey)) { $0.user?.value.visit(of: event) } ?? Visit()
         }
         if payer.isBilledByServer(event, records) { payer.visit.paysAsBefore = true }
-        if payer.visit.paysAsBefore || payer.isReturningGuest(event, records) { payer.isVouchedFor = true }
         if payer.isGuest || payer.visit.acquaintance == .firstDay, origins.repeatsOrder(event, records) {
             let isSameCard = event.key(of: .card).map { key in
                 records.read(key) { $0.origin?.value.has(payer.mark) == true }
             }
             payer.repetition = isSameCard == false ? .withOtherCard : .withSameCard
         }
+        if payer.visit.paysAsBefore || payer.isReturningGuest(event, records) { payer.isVouchedFor = true }
         return payer
     }
 }

@@ -85,11 +85,11 @@ extension Records {
         return defrauded
     }
 
-    /// A customer who is stopped does not join the value's customers, but is a new account only once for each order.
+    /// A customer who is stopped does not join the value's customers, but is a new account only at the first attempt.
     mutating func addCustomer(_ payer: Payer, of facts: PaymentFacts, to keys: [RecordKey]) {
         for key in keys {
             changeOrigin(key) { profile in
-                if facts.ruling.reachesAnalysts, payer.repeatsOrder {
+                if facts.ruling.reachesAnalysts, payer.triesAgain {
                     return profile.addAttempt(at: facts.event.timeUpToArrival, isStranger: false, becomesUsual: true)
                 }
                 profile.addUse(by: facts.event, payer, countsCustomer: !facts.ruling.reachesAnalysts)
@@ -147,7 +147,7 @@ extension OriginProfile {
         if isCleared(payer.mark) || hasClearedCrowd(at: time) { return 0 }
         let pace = pace(at: time)
         let usual = max(pace.strangersOfWeek - pace.strangersOfDay, 0) / 6
-        let isCounted = payer.repeatsOrder && frauds(at: time) > 0
+        let isCounted = payer.triesAgain && frauds(at: time) > 0
         return (pace.strangersOfDay + (payer.isNewAccount(to: self) && !isCounted ? 1 : 0)) / (1 + usual)
     }
 }
