@@ -91,8 +91,11 @@ public struct PaymentEvent: Sendable, Equatable {
 
     /// Recognises a guest by the device, or without one by card and e-mail address. Zero: the event has none of these.
     package var guestKey: UInt64 {
-        guard deviceKey == 0 || isMerchantInitiated else { return deviceKey }
-        return detailKeys[SharedDetail.card.rawValue] &+ 3 &* detailKeys[SharedDetail.email.rawValue]
+        deviceKey == 0 || isMerchantInitiated ? guestKeyWithoutDevice : deviceKey
+    }
+
+    package var guestKeyWithoutDevice: UInt64 {
+        detailKeys[SharedDetail.card.rawValue] &+ 3 &* detailKeys[SharedDetail.email.rawValue]
     }
 
     /// For what all customers share: a clock that is ahead must not make the payments of others look old.

@@ -68,6 +68,21 @@ struct AllowanceRouteTests {
         }
     }
 
+    @Test("A guest who was allowed without a device is recognised with one", arguments: ["allowance", "label"])
+    func guestGetsDevice(end: String) async throws {
+        try await withStolenCards { gateway in
+            try await gateway.send("POST", "/transactions/\(try await pay(gateway, user: nil).id)/allowance")
+            let later = try await pay(gateway, user: nil, ["device_id": "d1"])
+            #expect(later.decision == "approve")
+            if end == "label" {
+                try await gateway.send("POST", "/transactions/\(later.id)/label", #"{"label":"fraud"}"#)
+            } else {
+                try await gateway.send("DELETE", "/transactions/\(later.id)/allowance")
+            }
+            #expect(try await pay(gateway, user: nil).decision == "block")
+        }
+    }
+
     @Test("A policy stays, and a second allowance adds to the first")
     func adds() async throws {
         try await withStolenCards { gateway in

@@ -38,29 +38,43 @@ package struct Allowances: Sendable, Equatable {
 
     /// Whether the rule does not count for this event.
     func lifts(ruleWith scope: @autoclosure () -> UInt64?, for event: PaymentEvent) -> Bool {
-        guard let customer = allowedCustomer(of: event), let scope = scope() else { return false }
-        return keys.contains(Self.key(.rule, customer, scope))
+        lifts(.rule, with: scope, for: event)
     }
 
     package func liftsModel(for event: PaymentEvent) -> Bool {
-        guard let customer = allowedCustomer(of: event) else { return false }
-        return keys.contains(Self.key(.model, customer, Self.modelScope(of: event)))
+        lifts(.model, with: { Self.modelScope(of: event) }, for: event)
     }
 
-    /// Nil unless the customer has an allowance for this amount.
-    private func allowedCustomer(of event: PaymentEvent) -> UInt64? {
-        guard !keys.isEmpty, let customer = Self.customer(of: event), keys.contains(customer) else { return nil }
+    private func lifts(_ role: Role, with scope: () -> UInt64?, for event: PaymentEvent) -> Bool {
+        func isLifted(for customer: UInt64?) -> Bool {
+            guard let customer, coversAmount(of: event, customer), let scope = scope() else { return false }
+            return keys.contains(Self.key(role, customer, scope))
+        }
+        guard !keys.isEmpty else { return false }
+        return isLifted(for: Self.customer(of: event)) || isLifted(for: Self.guestWithoutDevice(of: event))
+    }
+
+    private func coversAmount(of event: PaymentEvent, _ customer: UInt64) -> Bool {
+        guard keys.contains(customer) else { return false }
         let steps = Self.step(ofEuros: max(event.amountEuros, Self.leastEuros))...Self.highestStep
-        return steps.contains { keys.contains(Self.key(.amount, customer, UInt64($0))) } ? customer : nil
+        return steps.contains { keys.contains(Self.key(.amount, customer, UInt64($0))) }
+    }
+
+    /// The allowed payment of a guest may have had no device. Nil for an account.
+    package static func guestWithoutDevice(of event: PaymentEvent) -> UInt64? {
+        event.userKey == 0 ? guest(with: event.guestKeyWithoutDevice, of: event) : nil
     }
 
     /// An allowance holds for one kind of event.
     package static func customer(of event: PaymentEvent) -> UInt64? {
-        let kind = UInt64(event.kind.rawValue)
-        if event.userKey != 0 { return hash([kind, event.userKey]) }
+        event.userKey == 0
+            ? guest(with: event.guestKey, of: event) : hash([UInt64(event.kind.rawValue), event.userKey])
+    }
+
+    private static func guest(with key: UInt64, of event: PaymentEvent) -> UInt64? {
         // Guests may share a device.
         let email = event.detailKeys[SharedDetail.email.rawValue]
-        return event.guestKey == 0 ? nil : hash([kind, event.guestKey, email])
+        return key == 0 ? nil : hash([UInt64(event.kind.rawValue), key, email])
     }
 
     /// A model weighs everything, so any other device, country, card, address or merchant is new to it.

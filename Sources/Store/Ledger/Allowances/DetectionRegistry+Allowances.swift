@@ -70,7 +70,7 @@ extension Approvals {
         guard !pending.isEmpty, let doubt = Doubt(label, on: id, ofUser: userKey) else { return }
         close(as: .dropped, note: ChangeRequest.relabelledNote, at: time) { request in
             guard case .addToList(Allowances.list, let values, _)? = request.change else { return false }
-            return values.contains { $0.key == doubt.userKey || doubt.number.map($0.keys.contains) == true }
+            return values.contains { $0.key == doubt.userKey || doubt.numbers.contains(where: $0.keys.contains) }
         }
     }
 }
@@ -79,14 +79,15 @@ extension ChangeRequest {
     package static let relabelledNote = "it names a customer whose payment has got another label"
 }
 
-/// Names the allowances that end: the entry with this key, and those with this number.
+/// Names the allowances that end: the entry with this key, and those with one of these numbers.
 private struct Doubt {
     var userKey: UInt64?
-    var number: UInt64?
+    var numbers: [UInt64] = []
 
     init(aboutCustomerOf payment: PaymentEvent, userKey: UInt64) {
         self.userKey = userKey
-        number = payment.userKey == 0 ? Allowances.customer(of: payment) : nil
+        guard payment.userKey == 0 else { return }
+        numbers = [Allowances.customer(of: payment), Allowances.guestWithoutDevice(of: payment)].compactMap(\.self)
     }
 
     /// A new fraud of the customer ends an allowance, and so does the loss of the verdict that it rests on.
@@ -99,7 +100,7 @@ private struct Doubt {
         }
     }
 
-    private init(aboutPayment id: TransactionID) { number = Allowances.key(ofPayment: id.rawValue) }
+    private init(aboutPayment id: TransactionID) { numbers = [Allowances.key(ofPayment: id.rawValue)] }
 }
 
 extension DetectionRegistry.ValueList {
@@ -109,9 +110,9 @@ extension DetectionRegistry.ValueList {
     }
 
     fileprivate func keys(concernedBy doubt: Doubt) -> [UInt64] {
-        let others = doubt.number.map(keys(ofEntriesWith:)) ?? []
-        guard let userKey = doubt.userKey else { return others }
-        return [userKey] + others.filter { $0 != userKey }
+        var found = OrderedSet(doubt.userKey.map { [$0] } ?? [])
+        for number in doubt.numbers { found.append(contentsOf: keys(ofEntriesWith: number)) }
+        return Array(found)
     }
 
     package func keys(ofEntriesWith number: UInt64) -> [UInt64] {
