@@ -86,6 +86,9 @@ class Backups(ClusterTest):
         eventually("compaction", is_compacted)
         away.rename(self.target)
         cluster.wait_for("full", shipped)
-        self.assertEqual(len(cluster.redoubt("backup", "list")["restorable"]), 2)
+        spans = cluster.redoubt("backup", "list")["restorable"]
+        self.assertEqual(len(spans), 2)
         self.assertEqual(cluster.redoubt("backup", "verify", "--level", "restore")["transactions"], cluster.stored())
-        self.assertIn("does not reach", cluster.refusal("backup", "verify", "--level", "restore", "--to", shipped + 9))
+        # A node may have read further entries before their compaction, and shipped them since.
+        gap = min(span["through"]["index"] for span in spans) + 1
+        self.assertIn("does not reach", cluster.refusal("backup", "verify", "--level", "restore", "--to", gap))

@@ -25,8 +25,8 @@ class Records(ClusterTest):
         eventually("another node's turn", lambda: maker() != first)
         cluster.pay(100)
         second = back_up()
-        # The last piece of the payments has up to 1 MiB, and the records have several.
-        self.assertLess(second["written_bytes"], 1_500_000)
+        # The last piece of the payments has up to 6 MiB, and the records have more than 8.
+        self.assertLess(second["written_bytes"], 7 << 20)
         self.assertEqual(cluster.restored_digest(second["index"]), second["digest"])
         self.assertEqual(cluster.redoubt("backup", "verify", "--level", "blocks")["faults"], [])
 
