@@ -141,7 +141,8 @@ import Testing
     func `an allowance does not outlast a fraud label that came after the payment was read`(fourEyes: Bool) async throws
     {
         try await shop.pay([try shop.payment(0, amount: 900)])
-        let (id, coordinator) = (ImportingShop.id(0), shop.coordinator)
+        let id = ImportingShop.id(0)
+        let coordinator = shop.coordinator
         if fourEyes { try await coordinator.change(AccessChange.requireApprovals) }
         let payment = try #require(try await coordinator.payments.transaction(id, consistency: .linearizable))
         let fraud = ProposedLabel(

@@ -146,7 +146,11 @@ public struct AllowanceService: LedgerService {
         } else if case .refused(let refusal)? = made.outcome.decoded(as: RegistryChange.self) {
             throw .conflict(code: .tooManyLists, detail: "\(refusal)")
         }
-        try await endIfRelabelled(payments, request: made.outcome.decoded(as: AccessChange.self))
+        do throws(BackendError) {
+            try await endIfRelabelled(payments, request: made.outcome.decoded(as: AccessChange.self))
+        } catch {
+            throw CaseService.afterChange(error)
+        }
         receipt.customers += Set(values.map(\.key)).count
         receipt.until = RFC3339.text(try made.memo(as: Int64.self))
     }

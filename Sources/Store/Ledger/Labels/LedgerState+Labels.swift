@@ -90,10 +90,10 @@ extension LedgerState {
                     profiles.fold(event)
                     profiles.count(event)
                 }
-                let (id, userKey) = (opened.label.id, opened.label.userKey)
-                control.registry.endAllowances(after: event, on: id, ofUser: userKey)
-                control.approvals.dropAllowances(after: event, on: id, ofUser: userKey, at: time)
-                control.watches.count(event, of: opened.label.judged)
+                let label = opened.label
+                control.registry.endAllowances(after: event, on: label.id, ofUser: label.userKey)
+                control.approvals.dropAllowances(after: event, on: label.id, ofUser: label.userKey, at: time)
+                control.watches.count(event, of: label.judged)
             }
             remember(opened.label, mark)
             insertNumber(of: opened.label, at: time)
