@@ -234,24 +234,40 @@ extension LedgerClients {
 
     fileprivate func changeAllowance(at machine: LedgerMachine, _ node: LedgerMachine.Process) {
         guard version >= .v0_5 else { return }
+        guard random.chance(percent: 75) else { return overtakeAllowance(at: machine, node) }
         let key = random.pick(Self.userKeys)
         let end = RegistryChange.removeFromList(name: Allowances.list, keys: [key])
         send(random.chance(percent: 80) ? allowance(for: key, node) : .change(author: "bob", end), to: machine)
     }
 
+    /// A payment gets a fraud label while an allowance that rests on it is on its way.
+    private func overtakeAllowance(at machine: LedgerMachine, _ node: LedgerMachine.Process) {
+        let payment = newPayment(node, isKnown: false)
+        let fraud = ProposedLabel(
+            number: nextNumber(), id: payment.id, verdict: .fraud, source: "simulation",
+            labelledAtMicroseconds: ProposedLabel.undated)
+        sendInTurn(
+            [
+                .groups([group([payment], key: nil, hasOwnIDs: true, node)]), .labels([fraud]),
+                allowance(for: payment.record(node).userKey, restingOn: [payment.id], node),
+            ], to: machine)
+    }
+
     /// Lifts the rule `large` for a customer's payments of any amount. It rests on what the node knows now.
-    func allowance(for key: UInt64, _ node: LedgerMachine.Process) -> Proposal {
+    func allowance(for key: UInt64, restingOn ids: [TransactionID] = [], _ node: LedgerMachine.Process) -> Proposal {
         let event = PaymentEvent(
             userKey: key, merchantKey: 1, amountMinor: 100_000, currency: CurrencyTag("EUR")!, minorUnitExponent: 2,
             occurredAtMicroseconds: 0)
         let scope = try! RuleProgram(yaml: Self.rules(limit: 200)).scope(ofRule: "large", for: event)!
-        let keys = Allowances.keys(allowing: event, rules: [scope])!
+        let keys =
+            Allowances.keys(allowing: event, rules: [scope])! + ids.map { Allowances.key(ofPayment: $0.rawValue) }
         let until = world.time.now + random.pick([2_000_000, SimulatedTime.day, 30 * SimulatedTime.day])
         let change = RegistryChange.addToList(
             name: Allowances.list, values: [ListedValue(key: key, keys: keys, sealed: sealed("a payment", key, node))],
             details: ListEntryDetails(until: until))
-        let erasures = node.sequencer.state.privacy.erasureCount
-        return .change(author: random.pick(["ada", "bob"]), change, if: Precondition(erasureCount: erasures))
+        var basis = AllowanceBasis(node.sequencer.state)
+        basis.payments = ids.map { AllowanceBasis.Payment(id: $0, isLabelled: false) }
+        return .change(author: random.pick(["ada", "bob"]), change, if: Precondition(basis))
     }
 
     fileprivate func webhookChange(_ node: LedgerMachine.Process) -> DeliveryChange {

@@ -37,7 +37,7 @@ extension LedgerClients {
     }
 
     /// Each when the one before it has its answer.
-    private func sendInTurn(_ proposals: [Proposal], to machine: LedgerMachine) {
+    func sendInTurn(_ proposals: [Proposal], to machine: LedgerMachine) {
         guard let first = proposals.first, cluster.isHostile, machine.process != nil else { return }
         send(first, to: machine) { _ in self.sendInTurn(Array(proposals.dropFirst()), to: machine) }
     }

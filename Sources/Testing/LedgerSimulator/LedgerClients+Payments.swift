@@ -94,7 +94,7 @@ extension LedgerClients {
         return earlier?.id ?? TransactionID(rawValue: UInt128(nextNumber()))
     }
 
-    private func group(
+    func group(
         _ payments: [ClientPayment], key: IdempotencyKey?, hasOwnIDs: Bool, _ node: LedgerMachine.Process
     ) -> ProposedGroup {
         let records = payments.map { $0.record(node) }

@@ -136,11 +136,21 @@ struct LedgerModel {
         case (.change(_, RegistryChange.addToList(Allowances.list, _, _), _), _) where version < .v0_5:
             try require(take.command == nil, "upgrade: a customer is allowed before the cluster has version 0.5")
         case (.change(_, RegistryChange.addToList(Allowances.list, let values, _), let precondition), _)
-        where values.allSatisfy({ lastErasures[$0.key] ?? 0 > precondition?.erasureCount ?? .max }):
+        where values.allSatisfy({ lastErasures[$0.key] ?? 0 > precondition?.basis?.erasureCount ?? .max }):
             count(Counted.allowedTooLate)
             if case .change? = take.command {
                 throw Violation(description: "erasure: a customer is allowed for a payment that was erased")
             }
+        case (.change(_, RegistryChange.addToList(Allowances.list, _, _), let precondition?), _)
+        where precondition.basis?.payments.contains(where: { payments[$0.id]?.label?.verdict == .fraud }) == true:
+            count(Counted.allowedAfterFraud)
+            if case .change? = take.command {
+                throw Violation(description: "labels: a customer is allowed for a payment that is labelled as fraud")
+            }
+        // The leader has forgotten labels that may have come since the basis was read.
+        case (.change(_, RegistryChange.addToList(Allowances.list, _, _), _), let outcome)
+        where outcome.decoded(as: RegistryChange.self) == .refused(.preconditionFailed):
+            try require(take.command == nil, "answer: a refused allowance is made")
         case (.change(_, RegistryChange.putModel, _), _) where version < .latest:
             try require(take.command == nil, "upgrade: a model is stored before the cluster knows its features")
         case (.change(_, let removal as DeadLetterRemoval, _), _): follow(removal)

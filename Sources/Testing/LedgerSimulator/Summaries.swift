@@ -24,6 +24,7 @@ enum Counted {
     static let carried = "a model's counter was recounted"
     static let allowed = "an allowance lifted a rule"
     static let allowedTooLate = "an allowance came after its customer's erasure"
+    static let allowedAfterFraud = "an allowance came after its payment's fraud label"
     static let blocked = "a block stopped a payment"
     static let withdrawn = "a label was taken back"
     static let reportRestored = "a report counted again"
@@ -52,7 +53,7 @@ enum Counted {
         [
             clockOff, undo, snapshot, lookUp, storedAgain, droppedUnread, expired, recounted, blocked,
             withdrawn, reportRestored, amended, resent, carried, interleaved, waitEnded, importUndone, settled,
-            reportedWithPayment, secondEntry, secondEntryUndone, allowed, allowedTooLate,
+            reportedWithPayment, secondEntry, secondEntryUndone, allowed, allowedTooLate, allowedAfterFraud,
         ]
         + [cacheFull, writeFailed, checkpointCut, storeOpened, idSwept, erasureSwept]
         + (entries + ControlState.kinds.filter { $0 != RecallStep.self }.map { $0.kind.name }).map(entry)

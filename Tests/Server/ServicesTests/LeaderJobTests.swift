@@ -148,9 +148,27 @@ import Testing
         let fraud = ProposedLabel(
             id: id, verdict: .fraud, source: "bank", labelledAtMicroseconds: ProposedLabel.undated)
         _ = try await coordinator.commit(.labels([fraud]), by: Author("shop"))
-        _ = try await coordinator.allowances.allow(customerOf: payment, days: 7, reason: nil, by: Author("ada"))
+        await #expect(
+            throws: BackendError.invalid([
+                InvalidField(field: "id", reason: "names a payment that is labelled as fraud")
+            ])
+        ) {
+            try await coordinator.allowances.allow(customerOf: payment, days: 7, reason: nil, by: Author("ada"))
+        }
         let state = try await coordinator.control(.linearizable)
         #expect(state.registry.allowances == nil && state.approvals.pending.isEmpty)
+    }
+
+    @Test func `a dismissal that a fraud label has overtaken says that nobody is allowed`() async throws {
+        try await shop.pay([try shop.payment(0, amount: 9_000)])
+        let (id, dismissal) = (ImportingShop.id(0), ReviewRequest(action: .dismiss))
+        let first = try await shop.node.alerts.review(id, dismissal, author: Author("ada"))
+        #expect(first.allowance?.customers == 1)
+        let fraud = ProposedLabel(
+            id: id, verdict: .fraud, source: "bank", labelledAtMicroseconds: ProposedLabel.undated)
+        _ = try await shop.coordinator.commit(.labels([fraud]), by: Author("shop"))
+        let again = try await shop.node.alerts.review(id, dismissal, author: Author("ada")).allowance
+        #expect(again?.customers == 0 && again?.refusal == "was labelled again or erased in the meantime")
     }
 
     @Test func `retention deletes two rows without a rest for each payment that comes`() async throws {

@@ -17,13 +17,17 @@ import Testing
     }
 
     private func allowance(for users: String...) throws -> RegistryChange {
-        let values = try users.map { user in
-            let record = try payment(of: user)
+        try allowance(restingOn: try users.map(payment))
+    }
+
+    private func allowance(restingOn records: [ProposedRecord]) throws -> RegistryChange {
+        let values = try records.map { record in
             var bodies = BodyReader(sealer: business.ledger.sealer)
             let event = try bodies.event(record.id, record.userKey, record.body, group: 0)
             let scope = try #require(business.leader.registry.program.scope(ofRule: "large", for: event))
             let keys = try #require(Allowances.keys(allowing: event, rules: [scope]))
-            return ListedValue(key: record.userKey, keys: keys, sealed: [1])
+            return ListedValue(
+                key: record.userKey, keys: keys + [Allowances.key(ofPayment: record.id.rawValue)], sealed: [1])
         }
         return .addToList(name: Allowances.list, values: values, details: ListEntryDetails(until: .max - 1))
     }
@@ -33,9 +37,9 @@ import Testing
         try business.change(PrivacyChange.erase(request: request, userKeys: keys, payments: 0, unread: []))
     }
 
-    /// As a node proposes it that has read the payments after so many erasures.
-    private func propose(_ change: RegistryChange, afterErasures count: UInt64) throws -> EncodedOutcome {
-        let precondition = try Precondition(decoding: Precondition(erasureCount: count).repeated.encoded)
+    /// As a node proposes it that has read the payments at that point.
+    private func propose(_ change: RegistryChange, on basis: AllowanceBasis) throws -> EncodedOutcome {
+        let precondition = try Precondition(decoding: Precondition(basis).repeated.encoded)
         let leader = LeaderView(sealer: business.ledger.sealer, members: [1], if: precondition)
         return try business.commit(
             business.leader.proposeAny(change, by: leader, author: "ada", nowMicroseconds: business.now))
@@ -115,24 +119,57 @@ import Testing
 
     @Test func `leaves out a customer who was erased after the payment was read`() throws {
         try erase("ada", request: 1)
+        let basis = AllowanceBasis(business.leader)
         try erase("bob", request: 2)
-        _ = try propose(try allowance(for: "ada", "bob", "cy"), afterErasures: 1)
+        _ = try propose(try allowance(for: "ada", "bob", "cy"), on: basis)
         #expect(try decisions("ada", "bob", "cy") == [.approve, .review, .approve] && business.agrees)
+    }
+
+    @Test(arguments: [false, true])
+    func `leaves out a customer whose payment got a fraud label or lost its verdict after it was read`(fourEyes: Bool)
+        throws
+    {
+        let records = try ["ada", "bob", "cy", "dee"].map(payment)
+        _ = try business.post(records)
+        if fourEyes { try business.change(AccessChange.requireApprovals) }
+        for record in records[1...] { try business.label(.legitimate, record.id) }
+        try business.label(nil, records[3].id)
+        var basis = AllowanceBasis(business.leader)
+        basis.payments = zip(records, [false, true, true, false]).map { .init(id: $0.id, isLabelled: $1) }
+        try business.label(.fraud, records[0].id)
+        try business.label(nil, records[1].id)
+        // A deletion makes memory's labels useless to look-ups, but not to this check.
+        try erase("eve", request: 1)
+
+        _ = try propose(try allowance(restingOn: records), on: basis)
+        let made = business.leader.registry.allowances?.entries(of: records.map(\.userKey)).map(\.value)
+        let values = fourEyes ? business.leader.approvals[1]?.change?.listedValues : made
+        #expect(values?.map(\.key) == records[2...].map(\.userKey) && business.agrees)
+    }
+
+    @Test func `is refused by a leader that has forgotten labels since the payment was read`() throws {
+        let basis = AllowanceBasis(business.leader)
+        try business.tell("user_id=ada fraud")
+        business.leader = try LedgerState(
+            decoding: business.leader.encode(), configuration: business.leader.configuration)
+        let outcome = try propose(try allowance(for: "ada"), on: basis)
+        #expect(outcome.decoded(as: RegistryChange.self) == .refused(.preconditionFailed))
     }
 
     @Test func `that waits for a second person is dropped at a fraud of its customer`() throws {
         try business.change(AccessChange.requireApprovals)
-        for user in ["ada", "bob"] { _ = try propose(try allowance(for: user), afterErasures: 0) }
+        for user in ["ada", "bob"] { _ = try propose(try allowance(for: user), on: AllowanceBasis(business.leader)) }
         try business.tell("user_id=ada fraud")
         #expect([1, 2].map { business.leader.approvals[$0]?.state } == [.dropped, .pending] && business.agrees)
     }
 
     @Test func `of an erased customer does not wait for a second person`() throws {
         try business.change(AccessChange.requireApprovals)
+        let basis = AllowanceBasis(business.leader)
         try erase("bob", request: 1)
-        let alone = try propose(try allowance(for: "bob"), afterErasures: 0)
+        let alone = try propose(try allowance(for: "bob"), on: basis)
         #expect(alone.decoded(as: RegistryChange.self)?.effect == .unchanged)
-        _ = try propose(try allowance(for: "bob", "cy"), afterErasures: 0)
+        _ = try propose(try allowance(for: "bob", "cy"), on: basis)
         let waiting = business.leader.approvals[1]?.change?.listedValues.map(\.key)
         #expect(waiting == [try payment(of: "cy").userKey])
     }

@@ -13,6 +13,7 @@ public struct AllowanceService: LedgerService {
     private static let paymentsAtOnce = 500
     /// Above the parts of the review that it follows.
     private static let firstPart = 1_000
+    private static let overtaken = "was labelled again or erased in the meantime"
 
     let coordinator: Coordinator
 
@@ -34,15 +35,15 @@ public struct AllowanceService: LedgerService {
         customerOf payment: TransactionView, days: Int, reason: String?, by author: Author
     ) async throws(BackendError) -> AllowanceReceipt {
         try await coordinator.require(.v0_5, for: "allowances")
+        let basis = try await currentBasis()
+        guard let payment = try await coordinator.payments.transaction(payment.id, consistency: .linearizable) else {
+            throw .notFound(what: "transaction \(payment.id)")
+        }
         guard payment.label?.verdict != .fraud || author.first != nil else {
             throw .invalid([InvalidField(field: "id", reason: "names a payment that is labelled as fraud")])
         }
-        let notErased = try await noFurtherErasure()
-        guard try await coordinator.payments.transaction(payment.id, consistency: .linearizable) != nil else {
-            throw .notFound(what: "transaction \(payment.id)")
-        }
         var receipt = AllowanceReceipt()
-        try await allow([payment], if: notErased, days: days, reason: reason, by: author, &receipt)
+        try await allow([payment], on: basis, days: days, reason: reason, by: author, &receipt)
         if let refusal = receipt.refusal { throw .invalid([InvalidField(field: "id", reason: refusal)]) }
         return receipt
     }
@@ -92,11 +93,12 @@ public struct AllowanceService: LedgerService {
                 var part = author.part(Self.firstPart + start)
                 // A repetition gets its first answer, whatever labels have come since.
                 if author.first != nil { part = try await coordinator.recognise(part) }
-                let notErased = try await noFurtherErasure()
-                let some = try await payments(Array(ids[start...].prefix(Self.paymentsAtOnce)), with: .block)
-                    .filter { part.first != nil || $0.label?.verdict == .legitimate }
-                blocked.formUnion(some.map(\.id))
-                try await allow(some, if: notErased, days: Self.usualDays, reason: nil, by: part, &receipt)
+                let basis = try await currentBasis()
+                let found = try await blockedPayments(among: Array(ids[start...].prefix(Self.paymentsAtOnce)))
+                blocked.formUnion(found.map(\.id))
+                let some = found.filter { part.first != nil || $0.label?.verdict == .legitimate }
+                if some.count < found.count { receipt.refusal = Self.overtaken }
+                try await allow(some, on: basis, days: Self.usualDays, reason: nil, by: part, &receipt)
             } catch .conflict(_, let detail) {
                 receipt.refusal = detail
             } catch {
@@ -108,15 +110,13 @@ public struct AllowanceService: LedgerService {
 
     // MARK: Entries
 
-    /// To be called before the payments are read. The leader leaves out the customers of later erasures.
-    private func noFurtherErasure() async throws(BackendError) -> Precondition {
-        Precondition(erasureCount: try await coordinator.control(.linearizable).privacy.erasureCount)
+    /// To be called before the payments are read.
+    private func currentBasis() async throws(BackendError) -> AllowanceBasis {
+        try await coordinator.read(.linearizable) { state, _ in AllowanceBasis(state) }
     }
 
-    private func payments(_ ids: [TransactionID], with decision: Decision? = nil) async throws(BackendError)
-        -> [TransactionView]
-    {
-        var filter = TransactionFilter(decision: decision)
+    private func blockedPayments(among ids: [TransactionID]) async throws(BackendError) -> [TransactionView] {
+        var filter = TransactionFilter(decision: .block)
         filter.ids = ids
         var query = TransactionQuery(filter)
         query.limit = ids.count
@@ -125,7 +125,7 @@ public struct AllowanceService: LedgerService {
     }
 
     private func allow(
-        _ payments: [TransactionView], if precondition: Precondition, days: Int, reason: String?, by author: Author,
+        _ payments: [TransactionView], on basis: AllowanceBasis, days: Int, reason: String?, by author: Author,
         _ receipt: inout AllowanceReceipt
     ) async throws(BackendError) {
         let registry = try await coordinator.registry.current().registry
@@ -139,35 +139,25 @@ public struct AllowanceService: LedgerService {
         let until = values.map { max(registry.allowances?[$0.key]?.details.until ?? 0, wanted) }.min() ?? wanted
         let details = coordinator.lists.details(reason: reason, until: wanted)
         let change = RegistryChange.addToList(name: Allowances.list, values: values, details: details)
+        var basis = basis
+        basis.payments = payments.map { AllowanceBasis.Payment(id: $0.id, isLabelled: $0.label != nil) }
         let made = try await coordinator.commit(
-            .change(author: author.name, change, if: precondition), by: author, memo: until.encoded)
+            .change(author: author.name, change, if: Precondition(basis)), by: author, memo: until.encoded)
         if let held = made.outcome.decoded(as: AccessChange.self) {
             receipt.approval = try AccessService.heldRequest(held)
-        } else if case .refused(let refusal)? = made.outcome.decoded(as: RegistryChange.self) {
-            throw .conflict(code: .tooManyLists, detail: "\(refusal)")
         }
-        do throws(BackendError) {
-            try await endIfRelabelled(payments, request: made.outcome.decoded(as: AccessChange.self))
-        } catch {
-            throw CaseService.afterChange(error)
-        }
-        receipt.customers += Set(values.map(\.key)).count
-        receipt.until = RFC3339.text(try made.memo(as: Int64.self))
-    }
-
-    /// A label that came while the allowance was on its way had nothing to end yet.
-    private func endIfRelabelled(_ payments: [TransactionView], request: AccessOutcome?) async throws(BackendError) {
-        let labelled = Set(payments.filter { $0.label != nil }.map(\.id))
-        let relabelled = try await self.payments(payments.map(\.id)).filter { payment in
-            payment.label.map { $0.verdict == .fraud } ?? labelled.contains(payment.id)
-        }
-        guard !relabelled.isEmpty else { return }
-        if case .held(let id, _)? = request {
-            try await coordinator.change(AccessChange.close(request: id, .reject, note: ChangeRequest.relabelledNote))
-        } else if let list = try await coordinator.registry.current(.linearizable).registry.allowances {
-            let keys = relabelled.flatMap { list.keys(ofEntriesWith: Allowances.key(ofPayment: $0.id.rawValue)) }
-            guard !keys.isEmpty else { return }
-            try await coordinator.change(RegistryChange.removeFromList(name: Allowances.list, keys: keys))
+        switch made.outcome.decoded(as: RegistryChange.self) {
+        case .refused(.preconditionFailed):
+            throw .unavailable(
+                reason: "the leader can't tell whether the payments have changed since they were read",
+                retryAfterSeconds: 1)
+        case .refused(let refusal): throw .conflict(code: .tooManyLists, detail: "\(refusal)")
+        case .unchanged:
+            receipt.refusal = Self.overtaken
+            if receipt.customers == 0 { (receipt.lifted, receipt.kept) = ([], []) }
+        case .changed, nil:
+            receipt.customers += Set(values.map(\.key)).count
+            receipt.until = RFC3339.text(try made.memo(as: Int64.self))
         }
     }
 

@@ -68,15 +68,11 @@ extension Approvals {
     mutating func dropAllowances(after label: LabelEvent, on id: TransactionID, ofUser userKey: UInt64, at time: Int64)
     {
         guard !pending.isEmpty, let doubt = Doubt(label, on: id, ofUser: userKey) else { return }
-        close(as: .dropped, note: ChangeRequest.relabelledNote, at: time) { request in
+        close(as: .dropped, note: "it names a customer whose payment has got another label", at: time) { request in
             guard case .addToList(Allowances.list, let values, _)? = request.change else { return false }
             return values.contains { $0.key == doubt.userKey || doubt.numbers.contains(where: $0.keys.contains) }
         }
     }
-}
-
-extension ChangeRequest {
-    package static let relabelledNote = "it names a customer whose payment has got another label"
 }
 
 /// Names the allowances that end: the entry with this key, and those with one of these numbers.
@@ -118,22 +114,5 @@ extension DetectionRegistry.ValueList {
     package func keys(ofEntriesWith number: UInt64) -> [UInt64] {
         guard values.hasNumber(number) else { return [] }
         return values.values.filter { $0.value.keys.contains(number) }.map(\.value.key)
-    }
-}
-
-extension RegistryChange {
-    /// An allowance rests on payments that a node has read. An erasure since then comes after the allowance and would
-    /// have ended it, so the leader leaves that customer out.
-    ///
-    /// - Parameter count: the cluster's erasures until the payments were read.
-    /// - Returns: the answer, if nothing is left to do.
-    mutating func leaveOutCustomers(erasedAfter count: UInt64, _ state: ControlState) -> RegistryOutcome? {
-        guard case .addToList(let name, let values, let details) = self else { return nil }
-        let later = state.privacy.erasures.reversed().prefix { $0.number > count }
-        guard count + UInt64(later.count) == state.privacy.erasureCount else { return .refused(.preconditionFailed) }
-        let erased = Set(later.flatMap(\.userKeys))
-        let others = values.filter { !erased.contains($0.key) }
-        self = .addToList(name: name, values: others, details: details)
-        return others.isEmpty ? .unchanged(version: state.registry.list(name)?.mark.revision ?? 0) : nil
     }
 }

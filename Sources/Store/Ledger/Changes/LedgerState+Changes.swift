@@ -28,6 +28,14 @@ extension LedgerState {
     public mutating func proposeAny(
         _ change: some Change, by leader: LeaderView, author: String, nowMicroseconds now: Int64
     ) throws(SecurityError) -> Taken<EncodedOutcome> {
+        if let basis = leader.precondition?.basis, var allowance = change as? RegistryChange {
+            if let outcome = leaveOutOvertakenCustomers(of: &allowance, basis) {
+                return Taken(EncodedOutcome(outcome, of: RegistryChange.self))
+            }
+            // From here on, erasures and labels find the allowance or its request.
+            let unconditional = LeaderView(sealer: leader.sealer, members: leader.members, mayExpire: leader.mayExpire)
+            return try proposeAny(allowance, by: unconditional, author: author, nowMicroseconds: now)
+        }
         if let request = control.request(for: change, by: leader) {
             let held = try propose(request, by: leader, author: author, nowMicroseconds: now)
             return held.map { EncodedOutcome($0, of: AccessChange.self) }

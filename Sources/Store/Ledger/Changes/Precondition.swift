@@ -16,10 +16,10 @@ public struct Precondition: Sendable, Equatable {
     public var noneMatch: Versions?
     /// The change was sent before, so what speaks against it may be its own effect.
     var isRepeated = false
-    /// For an allowance: the cluster's erasures until its payments were read. From version 0.5 on.
-    package private(set) var erasureCount: UInt64?
+    /// For an allowance. From version 0.5 on.
+    package private(set) var basis: AllowanceBasis?
 
-    package init(erasureCount: UInt64) { self.erasureCount = erasureCount }
+    package init(_ basis: AllowanceBasis) { self.basis = basis }
 
     public init(match: Versions? = nil, noneMatch: Versions? = nil) {
         self.match = match
@@ -64,23 +64,23 @@ extension Precondition: ByteCodable {
     public static let minimumByteCount = 3
 
     private static let repeatedFlag: UInt8 = 1
-    private static let erasuresFlag: UInt8 = 2
+    private static let basisFlag: UInt8 = 2
 
     public func encode(into writer: inout ByteWriter) {
-        let flags = (isRepeated ? Self.repeatedFlag : 0) | (erasureCount == nil ? 0 : Self.erasuresFlag)
+        let flags = (isRepeated ? Self.repeatedFlag : 0) | (basis == nil ? 0 : Self.basisFlag)
         writer.put(match, noneMatch, flags)
-        if let erasureCount { writer.write(erasureCount) }
+        basis?.encode(into: &writer)
     }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
         match = try reader.readOptional()
         noneMatch = try reader.readOptional()
         let flags = try reader.read(UInt8.self)
-        guard flags <= Self.repeatedFlag | Self.erasuresFlag else {
+        guard flags <= Self.repeatedFlag | Self.basisFlag else {
             throw MalformedBytes(offset: reader.offset, reason: "a precondition with the flags \(flags)")
         }
         isRepeated = flags & Self.repeatedFlag != 0
-        if flags & Self.erasuresFlag != 0 { erasureCount = try reader.read(UInt64.self) }
+        if flags & Self.basisFlag != 0 { basis = try AllowanceBasis(from: &reader) }
     }
 }
 

@@ -106,7 +106,6 @@ extension RegistryChange: Change {
 
     public mutating func prepare(for state: ControlState, by leader: LeaderView) -> RegistryOutcome? {
         if let refusal = Judge.refusal(of: self, in: state.clusterVersion) { return .refused(refusal) }
-        if let count = leader.precondition?.erasureCount { return leaveOutCustomers(erasedAfter: count, state) }
         guard let precondition = leader.precondition, !state.registry.meets(precondition, self) else { return nil }
         return precondition.decides(over: state.registry.outcome(of: self), self) ? .refused(.preconditionFailed) : nil
     }
