@@ -156,6 +156,7 @@ let package = Package(
             linkerSettings: [.linkedLibrary("rocksdb")]),
         .shim("CChecksum"),
         .shim("CMappedFile"),
+        .shim("CMemoryKeeper"),
         .shim("CScoring"),
         .target(
             name: "CCrashReport", path: "Sources/C/CCrashReport",
@@ -303,7 +304,7 @@ let package = Package(
             [
                 "API", "Gateway", "Deliveries", "KafkaIngest", "Kafka", "Services", "Coordinator", "LedgerStore",
                 "Ledger", "StateTransfer", "CVersion", "CCrashReport", "Backup", "Conversion", "Replica", "Identity",
-                "RaftLog",
+                "RaftLog", "CMemoryKeeper",
                 "HTTPSClient", "Postgres", "PeerTransport", "EventLoop", "Raft", "DiskStore", "Basics", "Detection",
                 "Security", "PaymentTables", "Tables", "CMaxMind",
                 logging, metrics,

@@ -63,6 +63,7 @@ public enum NodeService {
         redoubt_report_crashes(configuration.nodeID.number, configuration.logFormat == .json)
         MetricsSystem.bootstrap(metrics)
         let logger = Logger(label: "redoubt")
+        MemoryKeeper.start(logger: logger)
         let reloader = Reloader(configuration, path: configurationPath, log: log, metrics: metrics, logger: logger)
         do {
             if let failure = await reloader.runKeyCommands().first { throw failure }

@@ -2,10 +2,14 @@
 
 import gzip
 import json
+import os
 import random
+import signal
+import socket
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
+from pathlib import Path
 
 from clusters import NODES, SharedClusterTest
 from waiting import eventually
@@ -45,6 +49,40 @@ class Failures(SharedClusterTest):
         self.check_stored(before + ROWS)
         self.assertEqual(self.nodes.redoubt("replay", file, "--batch", 170)["errors"], 0)
         self.check_stored(before + ROWS)
+
+    def keeper(self, node):
+        return int(self.nodes.run("pgrep", "--parent", self.nodes.pid(node), "--exact", "memory-keeper"))
+
+    def test_a_node_reports_the_loss_of_its_memory_keeper_and_goes_on(self):
+        keeper = self.keeper(3)
+        os.kill(keeper, signal.SIGKILL)
+        eventually("the warning", lambda: "memory-keeper has ended" in self.nodes.log(3))
+        self.assertFalse(Path(f"/proc/{keeper}").exists())
+        self.nodes.pay(1, node=3)
+        self.nodes.script("restart", 3)
+        self.assertNotEqual(self.keeper(3), keeper)
+
+    def test_a_killed_node_closes_its_sockets_before_its_memory_is_freed(self):
+        keeper = self.keeper(2)
+        memory = Path(f"/proc/{keeper}/maps")
+        os.kill(keeper, signal.SIGSTOP)
+        try:
+            self.nodes.script("kill", 2)
+            with self.assertRaises(ConnectionRefusedError):
+                socket.create_connection(("127.0.0.1", self.nodes.port(2)))
+            self.assertIn("[stack]", memory.read_text())
+            self.nodes.script("start", 2)
+        finally:
+            os.kill(keeper, signal.SIGCONT)
+
+        def is_freed():
+            try:
+                return not memory.read_text()
+            except (FileNotFoundError, ProcessLookupError):
+                return True
+
+        eventually("the end of the keeper", is_freed)
+        self.nodes.check_equal()
 
     def test_the_leader_hands_over_and_loses_its_disk(self):
         self.nodes.pay(100)
