@@ -99,6 +99,13 @@ class Learning(ClusterTest):
         # The last nine are younger than any fraud was at its report, so they don't count as honest yet.
         self.assertIn("trained on 291 payments", step["detail"])
 
+    def test_a_training_ends_if_its_node_has_died_before_it_began(self):
+        cluster = self.taught()
+        model = self.folder / "own.model"
+        files = "--node", cluster.home / "node-1/node.yaml", "--output", model
+        self.assertEqual(cluster.refusal("learn", *files, "--parent", cluster.pid(1)), "")
+        self.assertFalse(model.exists())
+
     @only_full
     def test_a_better_model_waits_for_a_person(self):
         cluster = self.taught(enabled=True, ask_first=True)
