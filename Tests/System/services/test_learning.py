@@ -1,7 +1,9 @@
 """A cluster trains on its first frauds, with its own fields, and asks first if it is told to."""
 
 import json
+import re
 import time
+from collections import Counter
 from datetime import UTC, datetime
 
 from clusters import ClusterTest
@@ -68,7 +70,12 @@ class Learning(ClusterTest):
         for number in range(300):
             self.decide(cluster, number, "home" if number % 15 else "locker")
         compared = cluster.run(PROGRAM, "model", "compare")
-        self.assertRegex(compared, r"(?s)block from +0.9 +0.9.*decided 20 of 300 .* instead of approve: 20")
+        self.assertRegex(compared, r"(?s)block from +0.9 +0.9.*decided 20 of 300 ")
+        # The hour of the day decides on which side of that threshold a score lies.
+        scores = (cluster.ask("GET", f"/transactions/order-{n}")["scores"]["shadow"] for n in range(0, 300, 15))
+        expected = Counter("block" if score >= 0.9 else "review" for score in scores)
+        shown = {decision: int(count) for decision, count in re.findall(r"(\w+) instead of approve: (\d+)", compared)}
+        self.assertEqual(shown, dict(expected))
         self.assertIn("Thresholds of the active model: doubtful from 0.1", cluster.run(PROGRAM, "model", "list"))
         for number in range(300):
             label = {"label": "legitimate" if number % 15 else "fraud"}
