@@ -46,7 +46,7 @@ extension LedgerClients {
 
     /// Half of the amounts are large enough for an alert, and some payments are old enough for retention.
     ///
-    /// - Parameter isKnown: false for an id that a node makes, and that nobody knows before the answer.
+    /// - Parameter isKnown: false if nobody knows the id before the answer, as when a node makes it.
     func newPayment(_ node: LedgerMachine.Process, isKnown: Bool = true) -> ClientPayment {
         let age = random.chance(percent: 40) ? Int64(random.next(below: 20 * Int(SimulatedTime.day))) : 0
         let amount = Amount(minorUnits: Int64(random.within(100...100_000)), currency: Currency("EUR")!)!

@@ -28,10 +28,13 @@ extension LedgerClients {
             let undo = RegistryChange.undoImport(name: name, through: last.rawValue, extent: "its payments")
             return send(.change(author: "ada", undo), to: machine) { [self] _ in continueUndoSoon() }
         }
-        let payments = (0..<random.within(1...3)).map { _ in newPayment(node) }
+        let payments = (0..<random.within(1...3)).map { _ in newPayment(node, isKnown: false) }
         let label = ImportedLabel(label(of: payments[0].id, node, isDated: true), after: payments.count)
         let batch = ProposedImport(records: payments.map { $0.record(node) }, labels: [label], name: name)
-        send(.import(batch), to: machine)
+        // Only then, or another client could post one of them first.
+        send(.import(batch), to: machine) { [self] outcome in
+            if !outcome.isRefusal { memory.payments += payments }
+        }
     }
 
     /// As the leader's jobs, but any node may read, several may do so at once, a step may come late, and nothing pauses.

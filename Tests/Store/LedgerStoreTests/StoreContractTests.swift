@@ -80,7 +80,11 @@ import class Security.Sealer
                 known.keys.filter { time - $0.value.acceptedAtMicroseconds < IdempotencyKey.lifetimeMicroseconds }
             }
             try #require(real.ids == own.ids && live(real) == live(own) && real.through == own.through)
-            try #require(try await store.payments(ids, atLeast: entry.index, deadline: soon) == standIn.payments(ids))
+            let stored = try await store.payments(ids, atLeast: entry.index, deadline: soon)
+            let kept = standIn.payments(ids)
+            // One by one first, so that a failure shows which payment differs.
+            for id in ids { try #require(stored.payments[id] == kept.payments[id]) }
+            try #require(stored == kept)
             let held = try await store.lookUp(ids: [], keys: references, holders: ids)
             try #require(held == standIn.lookUp(ids: [], keys: references))
             try #require(try admin.query("TABLE dead_letters").rowCount == standIn.deadLetterCount)
