@@ -1,6 +1,7 @@
 import API
 import ArgumentParser
 import ClientCommands
+import Commands
 import Foundation
 import Testing
 
@@ -29,6 +30,12 @@ struct DetectionCommandTests {
         ])
     func labelFaults(line: String, word: String) {
         #expect(fault(line)?.contains(word) == true)
+    }
+
+    @Test(arguments: [["allow", ""], ["allow", "--end"], ["allow", "--days", "3"]])
+    func `allow asks for the transaction that it lacks`(words: [String]) throws {
+        let error = try #require(throws: (any Error).self) { try Redoubt.parseAsRoot(words) }
+        #expect(Redoubt.message(for: error) == "Name a transaction of the customer.")
     }
 
     @Test("A file of labels is cut at line ends, and its lines keep their numbers")

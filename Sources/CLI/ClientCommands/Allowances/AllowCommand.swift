@@ -35,7 +35,8 @@ struct AllowCommand: AsyncParsableCommand {
 
     func validate() throws {
         let hasDetails = days != nil || reason != nil
-        if transaction == nil, hasDetails || end { throw ValidationError("Name a transaction of the customer.") }
+        let lacksTransaction: Bool = transaction?.isEmpty ?? (hasDetails || end)
+        if lacksTransaction { throw ValidationError("Name a transaction of the customer.") }
         if end, hasDetails { throw ValidationError("--end takes neither --days nor --reason.") }
     }
 
