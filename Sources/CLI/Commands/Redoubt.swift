@@ -31,6 +31,7 @@ package struct Redoubt: AsyncParsableCommand {
 
     /// Like `main`, with plain words for files and output that can't be written.
     package static func start() async {
+        ParentNode.follow()
         StandardOutput.checkAtExit()
         do {
             var command = try await asyncParseAsRoot(nil)

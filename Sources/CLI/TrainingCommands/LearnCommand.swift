@@ -34,16 +34,10 @@ struct LearnCommand: AsyncParsableCommand {
         help: ArgumentHelp("The cluster's time, since 1970; default: this machine's.", valueName: "microseconds"))
     var time: Int64?
 
-    @Option(
-        name: .long,
-        help: ArgumentHelp(
-            "End when this is not the parent process; default: the parent at the start.", valueName: "pid"))
-    var parent: pid_t?
-
     func validate() throws { try check("--payments", payments, in: 1_000...10_000_000) }
 
     func run() async throws {
-        BackgroundProcess.begin(under: parent ?? getppid())
+        BackgroundProcess.begin()
         var source = try StoredHistory(configurationPath: node)
         print(String(decoding: try JSONDocument.encode(try step(&source)), as: UTF8.self))
     }
@@ -93,7 +87,7 @@ private enum BackgroundProcess {
     /// Makes the calling thread rest after each 0.2 ms of work, whatever it does. A payment that needs the same processor
     /// then waits for 0.2 ms at most. A low priority alone is not enough: the scheduler lets a thread with any priority
     /// finish a slice of some milliseconds.
-    static func begin(under parent: pid_t) {
+    static func begin() {
         setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, 19)
         signal(SIGUSR1) { _ in
             usleep(BackgroundProcess.restMicroseconds)
@@ -112,11 +106,6 @@ private enum BackgroundProcess {
         event._sigev_un._tid = thread.flatMap { Int32(URL(filePath: $0).lastPathComponent) } ?? getpid()
         timer_create(CLOCK_MONOTONIC, &event, &timer)
         startTimer()
-        _ = DedicatedThread(name: "parent") {
-            // Without the node nobody takes the result.
-            while getppid() == parent { sleep(1) }
-            exit(1)
-        }
     }
 
     private static func startTimer() {

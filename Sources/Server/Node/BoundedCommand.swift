@@ -21,7 +21,7 @@ package enum BoundedCommand {
         let watch = Monitor(Watch())
         defer { watch.update { $0.hasEnded = true } }
         let (status, output) = try await SystemCommand.result(
-            arguments, environment: environment, inheritsFiles: false
+            arguments, environment: environment.merging(ParentNode.environment) { $1 }, inheritsFiles: false
         ) { process in
             makeFirstVictim(process)
             // Not a task, because a busy pool would look too late.

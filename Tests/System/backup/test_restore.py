@@ -1,12 +1,15 @@
 """New clusters from backups."""
 
+import os
 import random
 import shutil
+import signal
 import subprocess
 import time
+from subprocess import PIPE
 
 from clusters import NODES, Cluster, ClusterTest
-from programs import IS_SHORT, PROGRAM, only_full
+from programs import IS_SHORT, PROGRAM, only_full, runs
 from waiting import eventually
 
 
@@ -126,6 +129,23 @@ class Restores(ClusterTest):
         cluster.wait_for("full", 1 << 32)
         self.assertEqual(cluster.stored(), 3_000)
         self.assertEqual(cluster.redoubt("backup", "list")["full_backups"][-1]["transactions"], 3_000)
+
+    @only_full
+    def test_a_restore_test_ends_with_its_node(self) -> None:
+        cluster = self.cluster()
+        cluster.script("up", "--no-sample")
+        # A restore waits for whoever is making a table of the same name.
+        for database in cluster.environment["REDOUBT_DATABASES"].split():
+            command = ["psql", f"{database}_scratch", "-XAtq"]
+            psql = self.enterContext(subprocess.Popen(command, stdin=PIPE, stdout=PIPE, text=True, bufsize=1))
+            print("BEGIN; CREATE TABLE transactions (); SELECT 'held';", file=psql.stdin)
+            self.assertEqual(psql.stdout.readline(), "held\n")
+        cluster.script("up", "--no-sample", "--backup", self.target)
+        node = eventually("a node for backups", lambda: cluster.redoubt("backup", "status")["node"])
+        search = ["pgrep", "--parent", str(cluster.pid(node)), "--full", "backup verify"]
+        restore = int(eventually("a restore test", lambda: subprocess.run(search, stdout=PIPE, check=False).stdout))
+        os.kill(cluster.pid(node), signal.SIGKILL)
+        eventually("the end of the restore test", lambda: not runs(restore))
 
     @only_full
     def test_a_start_empties_what_a_killed_test_has_left_in_the_scratch_database(self) -> None:

@@ -110,7 +110,8 @@ class Learning(ClusterTest):
         cluster = self.taught()
         model = self.folder / "own.model"
         files = "--node", cluster.home / "node-1/node.yaml", "--output", model
-        self.assertEqual(cluster.refusal("learn", *files, "--parent", cluster.pid(1)), "")
+        orphan = "env", f"REDOUBT_PARENT={cluster.pid(1)}", PROGRAM
+        self.assertEqual(cluster.run(*orphan, "learn", *files, fails=True), "")
         self.assertFalse(model.exists())
 
     @only_full

@@ -154,7 +154,7 @@ final class LearningService: Service, NodePart {
         defer { watch.cancel() }
         let arguments = [
             "/proc/self/exe", "learn", "--node", configurationPath, "--output", modelPath, "--payments",
-            "\(settings.payments)", "--time", "\(coordinator.clock.now)", "--parent", "\(getpid())",
+            "\(settings.payments)", "--time", "\(coordinator.clock.now)",
         ]
         let (status, output) = try await BoundedCommand.result(arguments, environment: ["OPENBLAS_NUM_THREADS": "1"]) {
             process in self.process.withLock { $0 = process }
