@@ -5,6 +5,7 @@ from __future__ import annotations
 from back_office import BackOffice
 from desk import RUN, Desk
 from looks import LookTest
+from programs import only_full
 
 
 class PageTests(LookTest):
@@ -51,6 +52,7 @@ class PageTests(LookTest):
         desk.page.see("Time\tCustomer\tAmount\tDecision\tCountry\n", "ada@example.org")
         self.assertNotRegex(desk.page.text(), "Corner Books|cus_")
 
+    @only_full
     def test_dialogs_errors_and_empty_pages_are_accessible(self) -> None:
         login = self.browser.open(f"{self.office.url}/console/")
         login.until(lambda: login.find("textbox", "^token$"), "the login is there")

@@ -36,6 +36,7 @@ class FirstStart(ClusterTest):
             self.assertIn(f"port {port} is in use", cluster.script("up", "--no-model", fails=True))
         self.assertFalse((cluster.home / "port-offset").exists())
 
+    @only_full
     def test_a_cluster_says_that_its_folder_and_its_ports_are_fixed(self):
         cluster = self.cluster()
         cluster.script("up", "--no-model")

@@ -118,6 +118,7 @@ class State(ClusterTest):
         eventually("the new node", lambda: is_ready(self.nodes, 3))
         self.assertEqual(self.known_payments("ada", 3), 4)
 
+    @only_full
     def test_a_node_whose_only_checkpoint_has_a_damaged_head_gets_a_copy(self):
         self.nodes.redoubt("users", "erase", "grace")
         self.nodes.shell("stop_node 3")
@@ -131,6 +132,7 @@ class State(ClusterTest):
         return int(self.nodes.metric("redoubt_state_missing_bytes", node=3))
 
     @unittest.skipUnless(has_namespaces(), NEEDS_ROOT)
+    @only_full
     def test_the_room_that_the_status_asks_for_is_enough_for_an_erasure(self):
         data = self.move_to_small_disk(self.nodes, 3, megabytes=300)
         self.nodes.shell("start_node 3")

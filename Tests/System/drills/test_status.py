@@ -46,6 +46,7 @@ class Status(ClusterTest):
         headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
         return self.nodes.request("POST", "/transactions", json.dumps(PAYMENT), headers)[0]
 
+    @only_full
     def test_one_node_becomes_fit_to_run_and_grows_to_three(self):
         self.begin()
         self.shows("no_payments", "no payment has come yet", "checkout")
@@ -91,6 +92,7 @@ class Status(ClusterTest):
         self.ends("no_leader")
         self.ends("member_away")
 
+    @only_full
     def test_retention_that_is_behind(self):
         self.begin(limits={"sweep_rows_per_second": 10})
         old = PAYMENT | {"occurred_at": (datetime.now(UTC) - timedelta(days=33)).strftime("%FT%TZ")}

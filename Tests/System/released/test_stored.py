@@ -11,7 +11,7 @@ import time
 from pathlib import Path
 
 from clusters import NODES, ClusterTest
-from programs import REPOSITORY
+from programs import REPOSITORY, only_full
 from waiting import eventually
 
 RELEASES = REPOSITORY / "Tests/ReleasedTests"
@@ -190,6 +190,7 @@ class Stored(ClusterTest):
         for node in NODES:
             eventually("the compaction", lambda node=node: cluster.ask("GET", "/cluster", node=node)["first_index"] > 1)
 
+    @only_full
     def test_a_leader_that_cannot_finish_its_conversion_hands_over(self):
         cluster = self.open(RELEASES / "0.3.0")
         cluster.shell("make_keys; make_tokens; for node in 1 2 3; do write_node_configuration $node; done")

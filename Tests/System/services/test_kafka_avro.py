@@ -13,7 +13,7 @@ from types import MappingProxyType
 import fastavro
 from clusters import ClusterTest
 from confluent_kafka import Producer
-from programs import PROGRAM
+from programs import PROGRAM, only_full
 from waiting import eventually
 
 MONEY = {"type": "bytes", "logicalType": "decimal", "precision": 10, "scale": 2}
@@ -181,6 +181,7 @@ class AvroTest(ClusterTest):
         results = nodes.ask("POST", "/pipeline/dead-letters/replay")["results"]
         self.assertEqual((results[-1]["status"], nodes.stored()), ("erased", 4))
 
+    @only_full
     def test_letters_are_replayed_with_a_schema_from_a_file(self):
         nodes = self.nodes = self.cluster()
         self.start(SOURCE)

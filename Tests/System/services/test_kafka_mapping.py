@@ -6,7 +6,7 @@ import time
 
 from clusters import ClusterTest
 from confluent_kafka import Producer
-from programs import PROGRAM
+from programs import PROGRAM, only_full
 from waiting import eventually
 
 COLUMNS = {"reference": "order", "user_id": "buyer", "amount": "cents", "outcome": "status", "location": "town"}
@@ -49,6 +49,7 @@ class MappingTest(ClusterTest):
         results = self.kafka("replay", *words, code=1)["results"]
         return {result.get("reason") or result["status"]: result["count"] for result in results}
 
+    @only_full
     def test_dead_letters_count_once_when_the_mapping_is_right(self):
         nodes = self.nodes = self.cluster(kafka=WRONG)
         nodes.script("up", "--no-sample", "--kafka", "mock")

@@ -102,6 +102,7 @@ class RoutingTest(ClusterTest):
         for name in ("reference", "decision", "score", "reasons", "alert"):
             self.assertEqual(found[ids[-1]][name], last[name])
 
+    @only_full
     def test_a_metric_shows_that_the_audit_topic_is_stuck(self) -> None:
         cluster = self.up(kafka={"audit_topic": "audit"})
 
