@@ -171,6 +171,13 @@ import Testing
         #expect(again?.customers == 0 && again?.refusal == "was labelled again or erased in the meantime")
     }
 
+    /// A payment is answered a moment before jobs can see it.
+    private func payVisibly(_ numbers: Range<Int>) async throws {
+        try await shop.pay(numbers.map { try shop.payment($0, amount: 9) })
+        let index = try await shop.coordinator.read { state, _ in state.applied }
+        try await eventually("the payments to show") { shop.coordinator.foldedIndex >= index }
+    }
+
     @Test func `retention deletes two rows without a rest for each payment that comes`() async throws {
         try await shop.importing(try (0..<100).map { try shop.payment($0, amount: 9, daysAgo: 31) }, as: "old")
         _ = try await shop.coordinator.privacy.setRetention(
@@ -178,10 +185,10 @@ import Testing
         try await shop.node.settle()
         var job = RetentionJob(JobContext(shop.coordinator, rowsPerSecond: 100))
         // The payments that come must not be in a partition that is dropped.
-        try await shop.pay([shop.payment(100, amount: 9)])
+        try await payVisibly(100..<101)
         while try await shop.storedCount() == 101 { _ = try await job.step() }
         #expect(try await shop.storedCount() == 91)
-        try await shop.pay((101..<131).map { try shop.payment($0, amount: 9) })
+        try await payVisibly(101..<131)
         #expect(try await job.step() == JobStep(rows: nil))
         #expect(try await shop.storedCount() == 91 + 30 - 60)
         #expect(try await job.step() == JobStep(rows: 10))
