@@ -175,7 +175,7 @@ import Testing
     private func payVisibly(_ numbers: Range<Int>) async throws {
         try await shop.pay(numbers.map { try shop.payment($0, amount: 9) })
         let index = try await shop.coordinator.read { state, _ in state.applied }
-        try await eventually("the payments to show") { shop.coordinator.foldedIndex >= index }
+        try await shop.node.commit(through: index)
     }
 
     @Test func `retention deletes two rows without a rest for each payment that comes`() async throws {
