@@ -150,10 +150,6 @@ let package = Package(
         .target(name: "CMaxMind", path: "Sources/C/CMaxMind", linkerSettings: [.linkedLibrary("maxminddb")]),
         .target(name: "CAvro", path: "Sources/C/CAvro", linkerSettings: [.linkedLibrary("avro")]),
         .library("CXXHash", apt: ["libxxhash-dev"]),
-        // Some builds of RocksDB have no type information, which a subclass would otherwise need.
-        .target(
-            name: "CRocksDB", path: "Sources/C/CRocksDB", cxxSettings: [.unsafeFlags(["-fno-rtti"])],
-            linkerSettings: [.linkedLibrary("rocksdb")]),
         .shim("CChecksum"),
         .shim("CMappedFile"),
         .shim("CMemoryKeeper"),
@@ -180,7 +176,7 @@ let package = Package(
         .module("Consensus/Raft", optimised: .always),
         .module("Base/EventLoop", ["CLibuv"]),
         .module("Base/Security", ["Basics", "COpenSSL"], optimised: .always),
-        .module("Base/DiskStore", ["Basics", "CMappedFile", "CRocksDB", "CXXHash"], optimised: .always),
+        .module("Base/DiskStore", ["Basics", "CMappedFile", "CXXHash"], optimised: .always),
         .module("Base/Postgres", ["CLibpq", "Basics", logging]),
         .module("Base/Kafka", ["CRdkafka", "CRdkafkaShims", "Basics", deque, logging]),
         // What detectors see of a payment, and the names of its features.
@@ -419,7 +415,7 @@ let package = Package(
         // product, so that a rename there does not touch them.
         .testTarget(
             name: "ReleasedTests", dependencies: ["SocketFixture", yams],
-            exclude: ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "Cluster"], swiftSettings: settingsOfTests),
+            exclude: ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "Cluster"], swiftSettings: settingsOfTests),
         .testTarget(
             name: "RaftTests", dependencies: ["Raft"], path: "Tests/Consensus/RaftTests",
             resources: [.copy("Scenarios")], swiftSettings: settingsOfTests),

@@ -9,16 +9,18 @@ public enum ClusterVersion: UInt8, ByteCodable, CaseIterable, Comparable, Sendab
     case v0_3
     case v0_4
     case v0_5
+    case v0_6
 
     /// That of this program.
     public static let latest = allCases[allCases.count - 1]
-    /// The release before it. The program computes only as these two, and the module `Conversion` reads all older data.
+    /// The release before it, whose nodes can be in one cluster with this program's. Its value moves with each release, so
+    /// code that interprets stored data must name a case instead.
     public static let previous = allCases[allCases.count - 2]
     /// What a log implies until an entry names a version. The first entry of a new cluster does.
     public static let initial = allCases[0]
 
-    /// Whether the program computes as this version.
-    public var isSupported: Bool { self >= Self.previous }
+    /// Whether a node can run a cluster of this version. The module `Conversion` reads all older data.
+    public var isSupported: Bool { self >= .v0_5 }
 
     public enum Format: CaseIterable, Sendable {
         case log, command, state, checkpoint, snapshot, schema, peers, model, kafkaEnvelope, sealedBody, backup
@@ -42,6 +44,8 @@ public enum ClusterVersion: UInt8, ByteCodable, CaseIterable, Comparable, Sendab
         // Entries of payments may have outcomes and labels. The state has the bookmarks of jobs.
         // Only the state finds a payment by its reference.
         case .v0_5: [.log: 6, .state: 6, .schema: 7]
+        // The stored rules are in one language. The log differs in its number alone.
+        case .v0_6: [.log: 7, .state: 7]
         }
     }
 
@@ -60,6 +64,7 @@ public enum ClusterVersion: UInt8, ByteCodable, CaseIterable, Comparable, Sendab
         case .v0_3: "0.3"
         case .v0_4: "0.4"
         case .v0_5: "0.5"
+        case .v0_6: "0.6"
         }
     }
 

@@ -39,8 +39,6 @@ public protocol KeyValueStore: AnyObject, Sendable {
     func beginCompaction(givesWay: Bool) -> Compaction
     /// The store calls this between pieces of its own work that can wait, on that work's threads. It may sleep.
     func paceCompactions(by pause: @escaping @Sendable () -> Void)
-    /// Lets the store change its files, in the background, to a format that the previous version of the program can't open.
-    func upgradeFormat()
     /// Looks at the disk.
     func status() -> StoreStatus
 }

@@ -4,26 +4,16 @@ public import Basics
 public enum DiskStore {
     /// An empty store.
     ///
-    /// - Parameters:
-    ///   - parent: where its working folder is made. It is created if it is missing.
-    ///   - version: the version of the cluster, whose programs must be able to open what the store saves.
-    ///   - cacheBytes: the memory that RocksDB may take, for version 0.4.
-    public static func make(
-        in parent: String, version: ClusterVersion = .latest, cacheBytes: Int = 0
-    ) throws -> any KeyValueStore {
-        let folder = try WorkingFolder(in: parent)
-        guard version == .v0_4 else { return try TableStore(in: folder, saved: nil) }
-        return UpgradingStore(try RocksStore(in: folder, saved: nil, cacheBytes: cacheBytes), in: parent)
+    /// - Parameter parent: where its working folder is made. It is created if it is missing.
+    public static func make(in parent: String) throws -> any KeyValueStore {
+        try TableStore(in: WorkingFolder(in: parent), saved: nil)
     }
 
     /// A working copy of a folder that a store has saved. That folder stays as it is, and may be removed afterwards.
-    public static func open(_ saved: String, in parent: String, cacheBytes: Int = 0) throws -> any KeyValueStore {
+    public static func open(_ saved: String, in parent: String) throws -> any KeyValueStore {
         let folder = try WorkingFolder(in: parent)
         try SavedFolder(path: saved).copy(to: folder.path)
-        if FileSystem.exists("\(folder.path)/\(SavedFolder.formatFile)") {
-            return try TableStore(in: folder, saved: saved)
-        }
-        return UpgradingStore(try RocksStore(in: folder, saved: saved, cacheBytes: cacheBytes), in: parent)
+        return try TableStore(in: folder, saved: saved)
     }
 
     /// Removes the working folders and the unfinished saves of processes that have ended.

@@ -35,8 +35,6 @@ final class TableStore: KeyValueStore {
 
     func paceCompactions(by pause: @escaping @Sendable () -> Void) { merger.pace(by: pause) }
 
-    func upgradeFormat() {}
-
     func status() -> StoreStatus {
         let room = tableSet.room()
         var status = StoreStatus(diskBytes: room.storeBytes, surplusBytes: room.surplusBytes)

@@ -253,7 +253,7 @@ public final class Detector {
 
     /// Honest customers order twice, too. So pace alone gets a review, however sure the model is.
     private func restsOnPace(_ payment: UnsafePointer<Staged>, at position: Int) -> Bool {
-        guard payment.pointee.observation.version >= .v0_5, let explainer else { return false }
+        guard let explainer else { return false }
         return rows.withUnsafeBufferPointer { rows in
             explainer.findsOnlyPace(
                 in: payment.pointee.event, payment.pointee.observation, history: payment.pointee.history,
@@ -268,11 +268,11 @@ public final class Detector {
 
     /// What the rules ask for, and whether model and points may add to it.
     private func demands(of outcome: RuleOutcome, _ byScores: Decision) -> (Demands, hearsScores: Bool) {
-        if rules.version >= 2 {
+        if rules.language == .current {
             let demands = Demands(block: outcome.blocks, challenge: outcome.challenges, review: outcome.reviews)
             return (demands, !outcome.isApproved)
         }
-        // In version 1 the rule with the highest rank decides. If model or points would block, they add to a challenge.
+        // In stored rules of the first language the rule with the highest rank decides. If model or points would block, they add to a challenge.
         var demands = Demands()
         guard let decision = outcome.decision else { return (demands, true) }
         let pointsBlock = rules.decision(points: outcome.points) == .block

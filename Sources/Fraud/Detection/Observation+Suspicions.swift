@@ -5,7 +5,6 @@ import Events
 extension Observation {
     /// Whether the payment has something of which a verdict can clear its customer.
     var isClearable: Bool {
-        guard version >= .v0_5 else { return false }
         let ofCustomer = features[.userOwnFrauds] > 0 || features[.userCards7d] >= 3
         let ofDevice = features[.deviceLinkedFrauds] > 0 || features[.deviceSurge] >= 2.5
         return ofCustomer || ofDevice || Origin.allCases.contains { features[$0[.fraudShare]] >= 0.03 }
@@ -17,7 +16,7 @@ extension Observation {
 
     /// Whether it is a newcomer's ordinary payment, in a crowd on one network that mostly goes through.
     var isInOrdinaryCrowd: Bool {
-        guard version >= .v0_5, features[.networkSurge] >= 2.5, features[.userPayments] == 0 else { return false }
+        guard features[.networkSurge] >= 2.5, features[.userPayments] == 0 else { return false }
         let isCheapOffer = features[.merchantNewcomerAuthorisedShare] >= 0.6
         return (0.02...0.9 ~= features[.amountRank] || isCheapOffer) && features[.networkDeclineShare] < 0.6
             && features[.merchantNewcomerDeclineShare] < 0.55 && !isClearable

@@ -149,8 +149,7 @@ extension DetectionModel {
             for _ in 0..<(try reader.read(UInt16.self)) { inputs.append(try OwnInput(from: &reader)) }
         }
         ownInputs = inputs
-        // Clusters refuse a model by its features until their upgrade is finished, so format 3 must have those of 0.4.
-        guard format < 3 || known >= Feature.count(in: .v0_4) else {
+        guard format < 3 || known >= Feature.fewestInModelFormat3 else {
             throw MalformedBytes(offset: 7, reason: "the model's format does not fit its features")
         }
         if format > 2, !reader.isAtEnd {

@@ -107,7 +107,7 @@ extension Profiles {
         if event.kind == .payout { foldAmount(ofPayout: event) }
         guard event.kind == .payment else { return waits }
         let isHigh = foldUser(event, token)
-        let countsNewcomers = version >= .v0_5 && !event.isMerchantInitiated
+        let countsNewcomers = !event.isMerchantInitiated
         let isCrowd = foldOrigins(event, payer)
         var isNewPayee = false
         changeMerchant(event.merchantKey) { merchant in
@@ -132,11 +132,11 @@ extension Profiles {
         var isHigh = false
         var leaving: Contribution?
         if event.userKey != 0 {
-            changeUser(event.userKey) { [version] user in
+            changeUser(event.userKey) { user in
                 isHigh = user.sequence.count >= UserProfile.highMinimumHistory && token.isAtLeast(UserProfile.highRatio)
                 leaving = user.overflow(by: event, euros: event.amountEuros)
                 user.foldAttempt(event, token)
-                if version >= .v0_5 { user.foldCard(of: event) }
+                user.foldCard(of: event)
             }
         }
         foldOverflow(leaving, at: event.occurredAtMicroseconds)
@@ -171,7 +171,7 @@ extension Profiles {
     }
 
     private mutating func foldAuthorisation(of payment: PaymentEvent, by payer: Payer) {
-        guard version >= .v0_5, payment.kind == .payment, !payment.isMerchantInitiated,
+        guard payment.kind == .payment, !payment.isMerchantInitiated,
             Newcomers.countsAsAuthorised(payment, payer.visit)
         else { return }
         changeMerchant(payment.merchantKey) { $0.newcomers?.addAuthorised(payment) }
@@ -186,8 +186,7 @@ extension Profiles {
         let payer = payer(of: payment)
         records.foldDetails(from: before, to: after, by: payer)
         foldBalance(from: before, to: after)
-        if version >= .v0_5, before.event.key(of: .card) != payment.key(of: .card), hasProfile(ofUser: payment.userKey)
-        {
+        if before.event.key(of: .card) != payment.key(of: .card), hasProfile(ofUser: payment.userKey) {
             changeUser(payment.userKey) { $0.foldCard(of: payment) }
         }
         if before.event.outcome == nil { foldAuthorisation(of: payment, by: payer) }

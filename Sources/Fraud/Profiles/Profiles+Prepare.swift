@@ -64,6 +64,6 @@ extension Profiles {
         keys.append(RecordKey(.merchant, event.merchantKey))
         Origins.forEach(of: event) { keys.append(RecordKey($0.kind, $1)) }
         if event.counterpartyKey != 0 { keys.append(RecordKey(.user, event.counterpartyKey)) }
-        event.forEachDetail(in: .latest) { keys.append($1) }
+        event.forEachDetail { keys.append($1) }
     }
 }

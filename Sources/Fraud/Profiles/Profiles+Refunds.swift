@@ -22,7 +22,7 @@ extension Profiles {
     /// - Parameter before: nil for a new event, which has just got its decision.
     mutating func foldBalance(from before: PaymentFacts?, to after: PaymentFacts) {
         let event = after.event
-        guard event.kind == .refund || event.kind == .payment && event.userKey == 0, version >= .v0_5,
+        guard event.kind == .refund || event.kind == .payment && event.userKey == 0,
             before?.course != after.course || before?.event.detailKeys != event.detailKeys
         else { return }
         if let before, before.course == .wentThrough { tally(before.event, by: -1) }

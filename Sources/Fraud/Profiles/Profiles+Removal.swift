@@ -49,12 +49,12 @@ extension Profiles {
     public mutating func removeUsers(_ keys: [UInt64]) {
         for key in keys {
             erase(user: key)
-            if version >= .v0_5 { erase(payee: key) }
+            erase(payee: key)
         }
     }
 
     /// An erasure has a merchant's key if its customer has received transfers. That profile shows them.
-    package mutating func erase(payee: UInt64) {
+    private mutating func erase(payee: UInt64) {
         let key = RecordKey(.merchant, payee)
         guard records.read(key, { $0.merchant != nil }) else { return }
         records.update(key) { record, _ in record.merchant = nil }

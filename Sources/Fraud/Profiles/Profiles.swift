@@ -20,10 +20,6 @@ public struct Profiles: Sendable {
     /// A key's profile and its cells share one record. The ledger's index has kinds of records of its own.
     public var records = Records()
 
-    /// A replay computes as the cluster did at each time, whatever format its own records have.
-    package var replayedVersion: ClusterVersion?
-    var version: ClusterVersion { replayedVersion ?? records.version }
-
     public init(in storage: RecordStorage? = nil) { records = Records(in: storage) }
 
     /// The cells of all counters.
@@ -112,10 +108,9 @@ public struct Profiles: Sendable {
         features[.lastAmountRank] = last.flatMap { amounts.rank(euros: $0) } ?? 1
         observeAccounts(event, user, into: &features)
         records.observeDetails(of: event, by: payer, into: &features)
-        if version >= .v0_5 { observeConduct(event, payer, user, merchant, into: &features) }
+        observeConduct(event, payer, user, merchant, into: &features)
         if event.kind != .payment { Self.dropComparisons(of: event, from: &features) }
         var observation = Observation(features: features, token: token)
-        observation.version = version
         observation.stoppedInHour = retries.stoppedInHour
         (observation.coversHour, observation.coversDay) = covers
         observation.isDueForRecheck = event.kind == .payment && merchant?.state.isDueForRecheck(at: moment) == true

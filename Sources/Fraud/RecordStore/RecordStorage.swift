@@ -10,15 +10,15 @@ public final class RecordStorage: Sendable {
     package let cacheSize: CacheSize
     /// `Records.flush` keeps to this. Only replays have one.
     package let share: BackgroundShare
-    let makeStore: @Sendable (ClusterVersion) throws -> any KeyValueStore
+    let makeStore: @Sendable () throws -> any KeyValueStore
     private let onFailure: @Sendable (any Error) -> Void
     private let failure = Mutex<(any Error)?>(nil)
 
-    /// - Parameter makeStore: makes an empty one, whose files the programs of this version can open.
+    /// - Parameter makeStore: makes an empty store.
     package init(
         cacheSize: CacheSize, share: BackgroundShare = .unlimited,
         onFailure: @escaping @Sendable (any Error) -> Void = { _ in },
-        makeStore: @escaping @Sendable (ClusterVersion) throws -> any KeyValueStore
+        makeStore: @escaping @Sendable () throws -> any KeyValueStore
     ) {
         self.cacheSize = cacheSize
         self.share = share

@@ -7,7 +7,6 @@ public final class RecordWrite: Sendable {
     private let changes: @Sendable (Int) -> ShardChanges
     /// At most so many keys have changed.
     private let changeCount: Int
-    private let version: ClusterVersion
     private let erasures: [UInt32]
     private let clock: Int64
     private let base: StoredRecords
@@ -16,13 +15,12 @@ public final class RecordWrite: Sendable {
     private let written = Mutex<StoredRecords?>(nil)
 
     package init(
-        erasures: [UInt32], clock: Int64, version: ClusterVersion, onto base: StoredRecords, share: BackgroundShare,
+        erasures: [UInt32], clock: Int64, onto base: StoredRecords, share: BackgroundShare,
         changeCount: Int, changes: @escaping @Sendable (Int) -> ShardChanges
     ) {
         self.share = share
         self.changes = changes
         self.changeCount = changeCount
-        self.version = version
         self.erasures = erasures
         self.clock = clock
         self.base = base
@@ -37,7 +35,7 @@ public final class RecordWrite: Sendable {
     /// Blocks, on one thread at a time. May be repeated after a failure, and does nothing after a success.
     public func run() throws {
         guard result == nil, let storage = base.storage else { return }
-        let store = try base.store ?? storage.makeStore(version)
+        let store = try base.store ?? storage.makeStore()
         store.paceCompactions { [share] in share.giveWay() }
         var summaries = base.summaries
         var journal = base.journal
@@ -70,7 +68,6 @@ public final class RecordWrite: Sendable {
         }
         let result = StoredRecords(storage, store, summaries, journal, highestID: highestID)
         written.withLock { $0 = result }
-        if version == .latest { store.upgradeFormat() }
     }
 
     /// After an erasure a shard loses all its pages, because they name the erased keys.

@@ -14,7 +14,8 @@ public struct BacktestedRule: Sendable, Equatable {
 
     /// The rules that differ in more than their wording, and those in shadow.
     public static func all(in candidate: RuleProgram, against active: RuleProgram) throws(RuleError) -> [Self] {
-        let (new, old) = (try RuleDocument(yaml: candidate.text), try RuleDocument(yaml: active.text))
+        let new = try candidate.document()
+        let old = try active.document()
         // A rule changes with the counters and the tables that it reads.
         var redefined = Set<String>()
         for counter in new.counters {

@@ -113,7 +113,7 @@ struct ReasonTemplateParser {
             }
             var format = try Self.format(operand.type, name)
             if format == .money, let unit = operand.unit, unit.currency != nil,
-                operand.type == .money || scope.version >= 2
+                operand.type == .money || scope.language == .current
             {
                 format = .amount(unit)
             } else if case .written? = operand.unit {

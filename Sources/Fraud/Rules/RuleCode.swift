@@ -35,8 +35,6 @@ package struct RuleCode: Sendable {
     package var listNames: Set<String> = []
     package var fieldNames: Set<String> = []
     var features: Set<Feature> = []
-    /// The first version that knows the words which it compares with.
-    var since = ClusterVersion.initial
     var laterFacts: CounterDefinition.LaterFacts = []
     /// The positions of the counters that it reads, a bit for each.
     var counters: UInt128 = 0

@@ -2,13 +2,14 @@ public import Events
 
 /// The rules' result for one payment.
 ///
-/// In version 1 of the language the decision with the highest priority counts, so a mild rule can undo a strict one. In
-/// version 2 only an approval can: it silences the rules up to its own priority, and all other rules count. For that it
-/// is enough to keep the highest priority of each decision, whatever the order of the rules and phases.
+/// The strictest decision counts, and only an approval makes one milder: it silences the rules up to its own priority. For that
+/// it is enough to keep the highest priority of each decision, whatever the order of the rules and phases.
+///
+/// In stored rules of the first language the decision with the highest priority counts.
 public struct RuleOutcome: Sendable, Equatable {
     /// 1 - Π(1 - points) over the live rules that fired, 0...1.
     public internal(set) var points: Double
-    /// Nil if no live rule with a decision fired. In version 2 the first that counts of block, challenge, review and approve.
+    /// Nil if no live rule with a decision fired. Otherwise the first that counts of block, challenge, review and approve.
     public internal(set) var decision: Decision?
     /// The priority of the decision's rule. Only valid with a `decision`.
     public internal(set) var priority: Int
@@ -21,15 +22,15 @@ public struct RuleOutcome: Sendable, Equatable {
 
     /// A rule would have fired, but for the customer's allowance.
     package internal(set) var hasLiftedRule = false
-    /// The version of the language, once a rule has fired.
-    package var version: UInt8 = 1
+    /// The language of the rules, once one has fired.
+    package var language = RuleLanguage.current
     /// By `Decision.rawValue`.
     private var highestPriorities = SIMD4<Int16>(repeating: .min)
 
     public static let maximumReasons = 16
     private static let byStrictness: [Decision] = [.block, .challenge, .review, .approve]
 
-    /// An approving rule silences the model and the points. In version 2 a rule of a higher priority may still count.
+    /// An approving rule silences the model and the points. A rule of a higher priority may still count.
     public var isApproved: Bool { counts(.approve) }
     /// A rule with this decision fired and is not silenced. A block by hand never is.
     public var blocks: Bool { counts(.block) }
@@ -37,7 +38,7 @@ public struct RuleOutcome: Sendable, Equatable {
     public var reviews: Bool { counts(.review) }
 
     private func counts(_ one: Decision) -> Bool {
-        guard version >= 2 else { return decision == one }
+        guard language == .current else { return decision == one }
         return highestPriority(of: one) > (one == .approve ? .min : highestPriority(of: .approve))
     }
 
@@ -48,7 +49,7 @@ public struct RuleOutcome: Sendable, Equatable {
     package mutating func add(_ new: Decision?, priority newPriority: Int) -> Bool {
         guard let new else { return false }
         highestPriorities[Int(new.rawValue)] = max(highestPriority(of: new), Int16(clamping: newPriority))
-        guard version >= 2 else {
+        guard language == .current else {
             guard isOutranked(by: new, newPriority) else { return false }
             decision = new
             priority = newPriority
@@ -77,7 +78,7 @@ public struct RuleOutcome: Sendable, Equatable {
         all.fired.formUnion(later.fired)
         all.hasLiftedRule = hasLiftedRule || later.hasLiftedRule
         all.points = 1 - (1 - points) * (1 - later.points)
-        all.version = max(version, later.version)
+        if later.language == .first { all.language = .first }
         all.highestPriorities = pointwiseMax(highestPriorities, later.highestPriorities)
         let laterDecides = all.add(later.decision, priority: later.priority)
         guard !later.reasons.isEmpty || !later.shadowHits.isEmpty else { return all }
@@ -87,7 +88,7 @@ public struct RuleOutcome: Sendable, Equatable {
         return all
     }
 
-    /// In version 1 the highest priority counts. At equal priority an approval outranks a block, a block a review,
+    /// In the first language the highest priority counts. At equal priority an approval outranks a block, a block a review,
     /// and a review a challenge.
     private func isOutranked(by other: Decision?, _ otherPriority: Int) -> Bool {
         guard let other else { return false }

@@ -1,4 +1,4 @@
-package import Basics
+import Basics
 public import Events
 
 public enum RuleMode: String, Sendable, CaseIterable {
@@ -41,8 +41,6 @@ public final class RuleProgram: Sendable {
     public static let maximumTables = 16
     public static let maximumFields = 256
     public static let maximumCounters = 64
-    /// The limit for the capacities of all counters together.
-    public static let maximumCells = maximumCounters * CounterShape.defaultCapacity
     /// The limit for one table of amounts.
     public static let maximumCurrencies = 200
     /// The limit for amounts in tables, in major units.
@@ -51,8 +49,8 @@ public final class RuleProgram: Sendable {
     public static let priorities = -1000...1000
 
     public let text: String
-    /// The version of the language, 1 or 2. `RuleOutcome` says how their decisions differ.
-    public let version: Int
+    public let source: RuleSource
+    package let language: RuleLanguage
     /// What compiles and is probably not meant, by line. Empty unless it was compiled with `checksCodes` or `warns`.
     public let warnings: [RuleError]
     /// A hash of the text, 16 hexadecimal digits.
@@ -99,15 +97,19 @@ public final class RuleProgram: Sendable {
         let position: Int
     }
 
+    /// The text, parsed again.
+    func document() throws(RuleError) -> RuleDocument { try RuleDocument(yaml: text, source: source) }
+
     package func mentions(_ feature: Feature) -> Bool { text.contains(feature.name) }
 
     /// Compiles a text, or throws its first error. `faults(in:checksCodes:)` lists them all.
     /// - Parameter checksCodes: refuses countries and currencies that no payment has, as `country == UK`. Rules that a
     ///   cluster has stored may have such codes.
     public init(
-        yaml: String, checksCodes: Bool = false, warns: Bool = false, placeholders: Placeholders? = nil
+        yaml: String, source: RuleSource = .new, checksCodes: Bool = false, warns: Bool = false,
+        placeholders: Placeholders? = nil
     ) throws(RuleError) {
-        let document = try RuleDocument(yaml: yaml, checksCodes: checksCodes)
+        let document = try RuleDocument(yaml: yaml, source: source, checksCodes: checksCodes)
         if let fault = document.faults.first { throw fault }
         var compiler = RuleCompiler(document, warns: warns, placeholders: placeholders)
         if let fault = compiler.counterFaults.first { throw fault }
@@ -118,9 +120,10 @@ public final class RuleProgram: Sendable {
         ownCounterCount = compiler.counters.count
         sources = OwnSource.all(fields: document.fields, counters: compiler.declarations)
         counterNames = compiler.scope.counters.mapValues(\.position)
-        version = document.version
+        self.source = source
+        language = document.language
         warnings = checksCodes || warns ? compiler.warnings.sorted { $0.line < $1.line } : []
-        convertedFeatures = document.version >= 2 ? Array(compiler.code.features.filter(\.isInEuros)) : []
+        convertedFeatures = document.language == .current ? Array(compiler.code.features.filter(\.isInEuros)) : []
         cappedFeatures = compiler.code.features.filter(\.countsCustomersOfOrigin).map { ($0, Float($0.ceiling!.value)) }
         text = yaml
         fingerprint = RuleNames.fingerprintText(yaml.utf8)
@@ -148,7 +151,8 @@ public final class RuleProgram: Sendable {
         readsTexts = original.readsTexts || sources.count > original.sources.count
         ownCounterCount = original.ownCounterCount
         text = original.text
-        version = original.version
+        source = original.source
+        language = original.language
         warnings = original.warnings
         fingerprint = original.fingerprint
         rules = original.rules
@@ -169,12 +173,14 @@ public final class RuleProgram: Sendable {
     }
 
     /// All errors of a text, by line; none if it compiles.
-    public static func faults(in yaml: String, checksCodes: Bool = false) -> [RuleError] {
+    public static func faults(in yaml: String, source: RuleSource = .new, checksCodes: Bool = false) -> [RuleError] {
         do throws(RuleError) {
-            _ = try RuleProgram(yaml: yaml, checksCodes: checksCodes)
+            _ = try RuleProgram(yaml: yaml, source: source, checksCodes: checksCodes)
             return []
         } catch {
-            guard let document = try? RuleDocument(yaml: yaml, checksCodes: checksCodes) else { return [error] }
+            guard let document = try? RuleDocument(yaml: yaml, source: source, checksCodes: checksCodes) else {
+                return [error]
+            }
             let compiler = RuleCompiler(document)
             let faults =
                 document.faults + compiler.counterFaults
@@ -188,13 +194,6 @@ public final class RuleProgram: Sendable {
         (code.tests + counters.flatMap(\.code.tests)).contains { test in
             guard case .listed(let text, let list) = test else { return false }
             return text.isPart(.user) && list.identifier == RuleNames.fingerprint(name.utf8)
-        }
-    }
-
-    /// Whether nodes of this version can compile it.
-    package func isKnown(in version: ClusterVersion) -> Bool {
-        ([code] + counters.map(\.code)).allSatisfy { code in
-            code.since <= version && code.features.allSatisfy { $0.rawValue < Feature.count(in: version) }
         }
     }
 
@@ -215,7 +214,7 @@ public final class RuleProgram: Sendable {
         id.hasPrefix("model_") || id == "no_rule_fired" || id == "no_model"
     }
 
-    /// Reasons of the engine since version 0.3. Stored rules may have these ids.
+    /// Reasons of the engine whose codes stored rules may have as their ids.
     package static let laterReasons = ["no_exact_count", "no_budget"]
 
     /// Whether a reason with this code says something about the decision instead of naming a cause.
@@ -314,7 +313,7 @@ extension RuleProgram {
         outcome.points = 1 - (1 - outcome.points) * (1 - rule.points)
         let text = text(templates[compiled.position], machine, context)
         let reason = Reason(code: rule.id, text: text, points: rule.points)
-        outcome.version = UInt8(version)
+        outcome.language = language
         if outcome.add(rule.decision, priority: rule.priority) {
             // The reason for the decision comes first, so it is never left out.
             outcome.reasons.insert(reason, at: 0)

@@ -1,14 +1,8 @@
-public import Basics
-
 extension RuleProgram {
     /// The rules of a cluster that has none of its own. docs/analyse/rules.md describes how to change them.
     public static let standard = compiledStandard(standardText)
 
-    public static func standard(in version: ClusterVersion) -> RuleProgram {
-        version == .previous ? previousStandard : standard
-    }
-
-    static func compiledStandard(_ text: String) -> RuleProgram {
+    private static func compiledStandard(_ text: String) -> RuleProgram {
         do {
             return try RuleProgram(yaml: text)
         } catch {
@@ -19,8 +13,7 @@ extension RuleProgram {
     /// The numbers are round defaults. Those of the attacks were chosen on generated businesses.
     public static let standardText = firstRules + attackRules + originRules + detailRules + lastRules
 
-    /// The rules of version 0.4 have these, `originRules` and `lastRules` too.
-    static let firstRules = """
+    private static let firstRules = """
         # In version 2 the strictest decision counts, unless a rule approves.
         version: 2
 
@@ -240,7 +233,7 @@ extension RuleProgram {
         """
 
     /// Known frauds on devices and IP addresses.
-    static let originRules = """
+    private static let originRules = """
           - id: ring_on_device
             when: >-
               (device_frauds >= 1 and device_users >= 6 or device_frauds >= 2 and device_users >= 3)
@@ -301,7 +294,7 @@ extension RuleProgram {
 
         """
 
-    static let lastRules = """
+    private static let lastRules = """
           # Money that leaves an account.
           - id: mule_sends_money
             when: received_fraud_share >= 0.03 and (kind == payout or kind == payment and channel in [transfer, atm])

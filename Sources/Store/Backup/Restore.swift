@@ -79,6 +79,7 @@ package final class Restore {
         let time = restore.state.timeMicroseconds
         var warnings = plan.warnings + erasures.warnings + (later?.warnings ?? [])
         if restore.needsConversion {
+            warnings += Conversion.notices(for: restore.state)
             try restore.convert(progress)
             warnings.append(
                 "the full backup is from before the conversion. Only the tables' digest was compared; profiles and "
@@ -196,7 +197,6 @@ package final class Restore {
                     request: erasure.request, userKeys: erasure.userKeys, payments: erasure.payments,
                     unread: []))
             try apply([LogEntry(index: state.applied.next, term: term, kind: .command, payload: command.encode())])
-            state.erasePayees(erasure.userKeys)
         }
         try waitForDatabase()
     }

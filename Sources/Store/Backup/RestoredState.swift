@@ -24,7 +24,7 @@ package final class RestoredState: Sendable {
             directory: Self.folder(ofSnapshot: snapshotPath), configuration: full.capacities, cacheBytes: cacheBytes)
         let bytes = try LedgerSnapshot.load(path: snapshotPath, clusterID: archive.clusterID).checkpoint.state
         let loaded: LedgerState
-        if let records = try ArchivedRecords(of: full, in: archive) {
+        if LedgerState.isReadable(bytes), let records = try ArchivedRecords(of: full, in: archive) {
             let head = try LedgerState.Head(decoding: bytes, configuration: full.capacities)
             loaded = try records.state(of: head, in: Records(in: storage.makeRecordStorage()), progress: progress)
         } else {

@@ -25,26 +25,24 @@ package enum Conversion {
             VersionChange.conversion(timeline: .random()))
     }
 
-    /// Whether a node can start from this checkpoint, whatever its log holds.
-    package static func isCurrent(_ checkpoint: LedgerCheckpoint) throws -> Bool {
-        guard LedgerState.olderVersion(of: checkpoint.state) == nil else { return false }
-        return try LedgerState.Head(decoding: checkpoint.state, configuration: LedgerConfiguration()).state.recall
-            == nil
+    /// Whether a node can start from this checkpoint in `directory`, whatever its log holds.
+    package static func isCurrent(_ checkpoint: LedgerCheckpoint, in directory: String) -> Bool {
+        LedgerState.isReadable(checkpoint.state) && !hasRecordsInRocksDB(checkpoint, in: directory)
+    }
+
+    /// Version 0.4 kept the records in RocksDB, and so did a node of 0.5 that had no room for a copy.
+    private static func hasRecordsInRocksDB(_ checkpoint: LedgerCheckpoint, in directory: String) -> Bool {
+        FileSystem.exists(LedgerCheckpoint.recordFolder(index: checkpoint.index, in: directory) + "/CURRENT")
     }
 
     /// Whether a node can't reach the end of its log from its newest checkpoint with today's computations.
-    package static func isNeeded(_ checkpoint: LedgerCheckpoint?, _ log: RaftLog) throws -> Bool {
-        guard let checkpoint else {
-            // A log that does not reach back is a fault, which the node reports.
-            guard log.firstIndex == LogIndex(1) else { return false }
-            return try beginsUnconverted(log) || log.lastIndex > .zero && !log.isNewer(than: .v0_3)
+    package static func isNeeded(checkpoints directory: String, clusterID: String, _ log: RaftLog) throws -> Bool {
+        if let checkpoint = try LedgerCheckpoint.newest(in: directory, clusterID: clusterID).checkpoint {
+            return !isCurrent(checkpoint, in: directory)
         }
-        if try isCurrent(checkpoint) { return false }
-        if LedgerState.olderVersion(of: checkpoint.state) != nil { return true }
-        // The checkpoint is from within a recall.
-        return try first(in: log, after: checkpoint.index) {
-            $0.change(as: RecallStep.self).map { $0.next == nil } == true
-        } == nil
+        // A log that does not reach back is a fault, which the node reports.
+        guard log.firstIndex == LogIndex(1) else { return false }
+        return try beginsUnconverted(log) || log.lastIndex > .zero && !log.isNewer(than: .v0_3)
     }
 
     /// Whether the log has its first entry, and an empty state could not follow it.
@@ -61,7 +59,7 @@ package enum Conversion {
         try first(in: log, after: index) { $0.isConversion } != nil
     }
 
-    private static func first(in log: RaftLog, after index: LogIndex, where isMeant: (Command) -> Bool) throws
+    static func first(in log: RaftLog, after index: LogIndex, where isMeant: (Command) -> Bool) throws
         -> Command?
     {
         var last = max(index, log.firstIndex.previous)
@@ -78,5 +76,9 @@ package enum Conversion {
 }
 
 extension Command {
-    var isConversion: Bool { change(as: VersionChange.self)?.isConversion == true }
+    /// False for the conversion of an earlier release. That is one more stored entry, which today's conversion follows.
+    var isConversion: Bool {
+        guard let change = change(as: VersionChange.self) else { return false }
+        return change.isConversion && change.version == .latest
+    }
 }

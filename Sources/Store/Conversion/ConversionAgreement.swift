@@ -13,6 +13,7 @@ package struct ConversionStart: Sendable {
     package fileprivate(set) var state: LedgerState
     package fileprivate(set) var membership: Membership
     fileprivate var term = Term.zero
+    fileprivate var notices: [String] = []
     fileprivate let clusterID: String
 
     package var index: LogIndex { state.applied }
@@ -62,10 +63,10 @@ package final class ConversionAgreement: Sendable {
         self.onFailure = onFailure
     }
 
-    /// Blocks until the converted state is the only checkpoint, and returns its index.
+    /// Blocks until the converted state is the only checkpoint. Returns its index, and `Conversion.notices`.
     package func convert(
         _ start: ConversionStart, savingIn directory: String, checkpoints: String, progress: (String) -> Void
-    ) throws -> LogIndex {
+    ) throws -> (index: LogIndex, notices: [String]) {
         let end = try followLog(from: start, progress)
         // This node takes no payments until it has finished, so the first member that has finished must lead.
         try blockUntilDone { [replica] in await replica.setMayLead(false, because: .content) }
@@ -75,7 +76,7 @@ package final class ConversionAgreement: Sendable {
             membership: end.membership
         ).write(in: checkpoints)
         try LedgerCheckpoint.removeOld(in: checkpoints, keeping: 1)
-        return end.index
+        return (end.index, end.notices)
     }
 
     /// Through the entry of the conversion.
@@ -111,12 +112,14 @@ package final class ConversionAgreement: Sendable {
 
     /// True for the entry of the conversion.
     private func apply(_ entry: LogEntry, to end: inout ConversionStart) throws -> Bool {
+        let isConversion = try entry.kind == .command && Command.decode(entry.payload).isConversion
+        if isConversion { end.notices = Conversion.notices(for: end.state) }
         try end.state.applyConverting(entry, sealer: sealer, storage)
         end.term = entry.term
         if entry.kind == .membership, let membership = Membership(decoding: entry.payload) {
             end.membership = membership
         }
-        return try entry.kind == .command && Command.decode(entry.payload).isConversion
+        return isConversion
     }
 
     /// Waits for PostgreSQL as long as it takes.

@@ -29,7 +29,7 @@ package struct ConversionRoll: Sendable {
 
     package init() {}
 
-    /// Nil if the other node must not get a message: it may run version 0.4.
+    /// Nil if the other node must not get a message: it may run the previous release.
     package func stage(toTell node: UInt64) -> ConversionStage? {
         own == .current && others[node] ?? .current == .current ? nil : own
     }
@@ -44,9 +44,9 @@ package struct ConversionRoll: Sendable {
             reason: """
                 this node's data must be converted, and it waits for \(names). Nothing was changed. Either stop all nodes and \
                 start each with this program, which converts the data. Or go back, upgrade node by node to release \
-                \(ClusterVersion.previous).0, and finish that upgrade first. If it is finished, this node only lacks a checkpoint: \
-                see "Before you begin" in the manual's "Upgrading". Its "The conversion" says what to do if a member has lost \
-                its data
+                \(ClusterVersion.previous).0, and finish that upgrade first. If it is finished, this node lacks a checkpoint, or had \
+                no room to copy its state: see "Before you begin" in the manual's "Upgrading". Its "The conversion" says what to \
+                do if a member has lost its data
                 """)
     }
 

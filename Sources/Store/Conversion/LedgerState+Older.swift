@@ -30,8 +30,14 @@ extension LedgerState {
         try records.flushIfFull()
     }
 
-    /// Nil unless the bytes are a whole state of an unsupported version.
-    static func olderVersion(of bytes: ArraySlice<UInt8>) -> ClusterVersion? {
+    /// Whether a node can go on from a state with these bytes. They begin with the format, and a head has the cluster's version
+    /// next. Bytes that no release has written count as readable: the decoder reports them.
+    package static func isReadable(_ bytes: ArraySlice<UInt8>) -> Bool {
+        olderVersion(of: bytes) == nil && bytes.dropFirst().first != ClusterVersion.v0_4.rawValue
+    }
+
+    /// Nil unless the bytes are a whole state, as the versions before 0.4 wrote it.
+    private static func olderVersion(of bytes: ArraySlice<UInt8>) -> ClusterVersion? {
         [ClusterVersion.v0_1, .v0_2, .v0_3].first { $0.version(of: .state) == Int(bytes.first ?? 0) }
     }
 

@@ -4,7 +4,7 @@ import Postgres
 /// The rows of which the state's index is made, page by page.
 extension LedgerHistory {
     /// With their references, by rising id.
-    package func indexedPayments(from first: TransactionID, limit: Int) throws -> [RecalledPayment] {
+    package func indexedPayments(from first: TransactionID, limit: Int) throws -> [StoredPaymentRow] {
         let rows = try idleConnection.query(
             """
             SELECT t.id, t.fingerprint, t.user_key, t.occurred_at, r.key
@@ -12,9 +12,9 @@ extension LedgerHistory {
             LEFT JOIN LATERAL (SELECT key FROM payment_references WHERE transaction_id = t.id OFFSET 0) r ON true
             ORDER BY t.id
             """, [.uuid(first.rawValue), .int8(Int64(limit))])
-        var payments: [RecalledPayment] = []
+        var payments: [StoredPaymentRow] = []
         for row in 0..<rows.rowCount {
-            let payment = try RecalledPayment(
+            let payment = try StoredPaymentRow(
                 id: rows.id(row, 0), fingerprint: rows.bits(row, 1), userKey: rows.bits(row, 2),
                 occurredAtMicroseconds: rows.timestamp(row, 3))
             if payment.id != payments.last?.id { payments.append(payment) }
@@ -25,7 +25,7 @@ extension LedgerHistory {
     }
 
     /// The Idempotency-Keys, in rising order.
-    package func indexedKeys(from first: IdempotencyKey, limit: Int) throws -> [RecalledKey] {
+    package func indexedKeys(from first: IdempotencyKey, limit: Int) throws -> [StoredKeyRow] {
         let rows = try idleConnection.query(
             """
             SELECT key, first_id, count, fingerprint, accepted_at FROM idempotency_keys WHERE key >= $1
@@ -35,7 +35,7 @@ extension LedgerHistory {
             let known = try KnownKey(
                 first: rows.id(row, 1), count: Int(rows.int4(row, 2)), fingerprint: rows.bits(row, 3),
                 acceptedAtMicroseconds: rows.timestamp(row, 4))
-            return RecalledKey(IdempotencyKey(digest: try rows.uuid(row, 0)), known)
+            return StoredKeyRow(IdempotencyKey(digest: try rows.uuid(row, 0)), known)
         }
     }
 }

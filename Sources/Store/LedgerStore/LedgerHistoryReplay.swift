@@ -5,18 +5,13 @@ package import Raft
 import Replay
 public import Security
 
-/// Lives through the history again: the profiles and the registry as they were at each payment, by that version's computations.
+/// Lives through the history again: the profiles and the registry as they were at each payment.
 /// So a payment is scored as it was then, unless an unsupported version has decided it.
 public struct LedgerHistoryReplay {
     private var replay: HistoryReplay
     public private(set) var registry = DetectionRegistry()
     /// Fills `Moment.countsBeforeOutcome`.
     package var countsImportsWithoutOutcome = false
-    /// Payments of unsupported versions are computed as this one does. It must not be later than the cluster's version if
-    /// the records are to replace the cluster's.
-    package var versionForOlderPayments = ClusterVersion.latest {
-        didSet { followRegistry() }
-    }
     private var opener: HistoryOpener
     private let sealer: Sealer
     private let trial: RuleProgram?
@@ -181,7 +176,6 @@ public struct LedgerHistoryReplay {
     }
 
     private mutating func followRegistry() {
-        replay.profiles.replayedVersion = registry.version.isSupported ? registry.version : versionForOlderPayments
         opener.bodies.readsTexts =
             trial?.readsTexts == true || registry.programWithInputs.readsTexts || registry.blocksFields
         adoptCounters()

@@ -141,7 +141,7 @@ extension TrainingNote: SimulatedChange {
     }
 }
 
-/// Only version 0.4 proposes them. The stored clusters of `Tests/ReleasedTests` have some.
+/// No node proposes them. The stored clusters of `Tests/ReleasedTests` have some.
 extension RecallStep: SimulatedChange {
     static var operations: [LedgerClients.Operation] { [] }
 }
@@ -172,9 +172,14 @@ extension LedgerClients {
     func newRules() -> RegistryChange {
         var counters = random.chance(percent: 80) ? Self.countingRules : ""
         if !counters.isEmpty { counters += Self.furtherCounters }
-        return .putRules(
-            text: Self.rules(limit: random.pick([200, 500])) + counters, comment: "", restores: nil, expecting: nil)
+        var text = Self.rules(limit: random.pick([200, 500])) + counters
+        if version < .v0_6 { text.replace(Self.convertedCounterEnd, with: Self.storedCounterEnd) }
+        return .putRules(text: text, comment: "", restores: nil, expecting: nil)
     }
+
+    /// Before version 0.6 the rules are in the first language, and one counter ends in a form that the upgrade converts.
+    static let storedCounterEnd = "within: 1h, capacity: 100 }"
+    static let convertedCounterEnd = "within: 1h, in: EUR }"
 
     fileprivate func offset() -> StreamChange {
         let number = random.next(below: Self.partitions.count)
@@ -233,7 +238,6 @@ extension LedgerClients {
     }
 
     fileprivate func changeAllowance(at machine: LedgerMachine, _ node: LedgerMachine.Process) {
-        guard version >= .v0_5 else { return }
         guard random.chance(percent: 75) else { return overtakeAllowance(at: machine, node) }
         let key = random.pick(Self.userKeys)
         let end = RegistryChange.removeFromList(name: Allowances.list, keys: [key])

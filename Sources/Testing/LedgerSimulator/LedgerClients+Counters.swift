@@ -19,21 +19,21 @@ extension LedgerClients {
           - { id: busy, when: counters.cards > 3 and counters.stops < 2, decision: challenge }
         fields: { card: id, cvc: text }
         counters:
-          events: { by: user, within: 90d, capacity: 100 }
-          declines: { by: user, where: outcome == declined, within: 90d, capacity: 999 }
-          frauds: { by: user, where: label == fraud, within: 90d, capacity: 999 }
-          failed_frauds: { by: user, where: 'label == fraud and fields.cvc == "fail"', within: 90d, capacity: 999 }
-          cards: { by: merchant, distinct: fields.card, where: not known(outcome), within: 1d, capacity: 100 }
-          shops: { by: [fields.card, user], distinct: merchant, within: 1h, capacity: 100 }
-          stops: { by: fields.card, sum: amount, where: decision != approve, within: 1h, capacity: 100 }
+          events: { by: user, within: 90d }
+          declines: { by: user, where: outcome == declined, within: 90d }
+          frauds: { by: user, where: label == fraud, within: 90d }
+          failed_frauds: { by: user, where: 'label == fraud and fields.cvc == "fail"', within: 90d }
+          cards: { by: merchant, distinct: fields.card, where: not known(outcome), within: 1d }
+          shops: { by: [fields.card, user], distinct: merchant, within: 1h }
+          stops: { by: fields.card, sum: amount, where: decision != approve, within: 1h, in: EUR }
         """
 
     /// Continues those counters.
     static let furtherCounters = """
 
-          kronor: { by: user, sum: amount, in: SEK, where: not known(outcome), within: 1d, capacity: 100 }
-          paid: { by: user, where: course == went_through, within: 1d, capacity: 100 }
-          gap: { by: user, since: last, where: not known(outcome), within: 1d, capacity: 100 }
+          kronor: { by: user, sum: amount, in: SEK, where: not known(outcome), within: 1d }
+          paid: { by: user, where: course == went_through, within: 1d }
+          gap: { by: user, since: last, where: not known(outcome), within: 1d }
         """
 
     func addOwnData(to transaction: inout Transaction) {
@@ -43,7 +43,7 @@ extension LedgerClients {
             let email = "buyer\(random.next(below: 6))\(random.pick(["", "+shop"]))@example.org"
             transaction.fields = OwnFields([.init("card", "\(random.next(below: 30))"), .init("email", email)])
         }
-        if version >= .v0_5, random.chance(percent: 5) { transaction.channel = PaymentChannel.merchantInitiated.name }
+        if random.chance(percent: 5) { transaction.channel = PaymentChannel.merchantInitiated.name }
         if random.chance(percent: 15) { transaction.outcome = random.pick(PaymentOutcome.allCases).name }
         if random.chance(percent: 10) { transaction[.kind] = random.pick(EventKind.allCases).name }
         if random.chance(percent: 10) { transaction.userID = "" }

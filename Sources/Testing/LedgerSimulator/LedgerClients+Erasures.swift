@@ -25,7 +25,7 @@ extension LedgerClients {
         else { return send(.change(author: "ada", erasure), to: machine) }
         // The model knows an import by its first label.
         let other = ImportedLabel(label(of: anyID(), node, isDated: true), after: 1)
-        let lateAllowance = version >= .v0_5 ? [allowance(for: user, node)] : []
+        let lateAllowance = [allowance(for: user, node)]
         sendInTurn(
             [
                 .labels([label(of: last.id, node)]),

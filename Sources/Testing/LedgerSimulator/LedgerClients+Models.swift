@@ -12,7 +12,7 @@ enum SimulatedModels {
                 rules: []
                 fields: { card: id }
                 counters:
-                  carried: { by: user, where: outcome == authorised, within: 90d, capacity: 999 }
+                  carried: { by: user, where: outcome == authorised, within: 90d }
                 """)
     ).map(\.input)
     private static let counterIndex = inputs.firstIndex { $0.counter != nil }!

@@ -206,7 +206,7 @@ extension LedgerModel {
         }
         var receipt = StreamReceipt(
             nextOffset: origins[0].range.nextOffset, accepted: accepted, duplicates: dropped, deadLetters: own.count)
-        if version >= .v0_5 { receipt.erased = erased }
+        receipt.erased = erased
         if case .streamed(let given) = outcome {
             receipt.repeatedReports = min(given.repeatedReports, given.settledReports.count)
             receipt.settledReports = follow(reportsOf: group, settled: given.settledReports, &stored, observed)

@@ -6,7 +6,7 @@ internal import Ledger
 extension LedgerModel {
     /// Takes over the profiles that retention may end.
     mutating func noteLosses(in state: LedgerState, by command: Command) throws(Violation) {
-        if version >= .v0_5, case .change(_, _, PrivacyChange.erase(_, let keys, _, _)) = command {
+        if case .change(_, _, PrivacyChange.erase(_, let keys, _, _)) = command {
             try require(keys.allSatisfy { state.profiles[merchant: $0] == nil }, "erasure: a payee's profile stays")
         }
         guard case .change(let time, _, let sweep as RecordSweep) = command else { return }

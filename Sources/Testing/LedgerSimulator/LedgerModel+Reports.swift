@@ -9,7 +9,6 @@ extension LedgerModel {
     mutating func follow(
         riders: [ProposedReport], _ outcome: GroupOutcome, _ stored: inout Stored, _ observed: ObservedTake
     ) throws(Violation) {
-        try require(version >= .v0_5, "upgrade: reports share an entry before the cluster has version 0.5")
         guard case .reported(let answers) = outcome, answers.count == riders.count else {
             throw Violation(description: "outcomes: reports are answered as \(outcome.kind)")
         }
@@ -29,7 +28,6 @@ extension LedgerModel {
     mutating func follow(
         reportsOf group: ProposedGroup, settled: [UInt32], _ stored: inout Stored, _ observed: ObservedTake
     ) -> [UInt32] {
-        guard version >= .v0_5 else { return [] }
         let ids = group.reports.map { report in
             report.references.first.map { references[$0]?.id } ?? report.content.id
         }

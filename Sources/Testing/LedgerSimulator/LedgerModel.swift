@@ -128,13 +128,11 @@ struct LedgerModel {
         case (.change(_, let change as VersionChange, _), _):
             if change.version > version { noteChange() }
             version = max(version, change.version)
-            settings.version = version
+            if version >= .v0_6 { settings.convertRules() }
         // A deposed leader may have missed an upgrade. The check of freshness shows that no client gets its answer.
         case (.change(_, let change, _), _)
         where type(of: change).kind.since > version:
             try require(take.command == nil, "upgrade: a change is made before the cluster has its version")
-        case (.change(_, RegistryChange.addToList(Allowances.list, _, _), _), _) where version < .v0_5:
-            try require(take.command == nil, "upgrade: a customer is allowed before the cluster has version 0.5")
         case (.change(_, RegistryChange.addToList(Allowances.list, let values, _), let precondition), _)
         where values.allSatisfy({ lastErasures[$0.key] ?? 0 > precondition?.basis?.erasureCount ?? .max }):
             count(Counted.allowedTooLate)
@@ -151,8 +149,11 @@ struct LedgerModel {
         case (.change(_, RegistryChange.addToList(Allowances.list, _, _), _), let outcome)
         where outcome.decoded(as: RegistryChange.self) == .refused(.preconditionFailed):
             try require(take.command == nil, "answer: a refused allowance is made")
-        case (.change(_, RegistryChange.putModel, _), _) where version < .latest:
-            try require(take.command == nil, "upgrade: a model is stored before the cluster knows its features")
+        case (.change(_, RegistryChange.putRules(let text, _, _, _), _), _)
+        where version >= .v0_6 && text.contains(LedgerClients.storedCounterEnd):
+            if case .change? = take.command {
+                throw Violation(description: "upgrade: rules of the first language are stored after their conversion")
+            }
         case (.change(_, let removal as DeadLetterRemoval, _), _): follow(removal)
         case (.change(_, let deletion as ImportDeletion, _), _): try follow(deletion, observed)
         case (.change(_, let change as PrivacyChange, _), let outcome):

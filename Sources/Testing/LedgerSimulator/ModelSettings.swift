@@ -20,7 +20,6 @@ struct ModelSettings: Equatable {
         let format: DeliveryFormat
     }
 
-    var version = ClusterVersion.initial
     var retention: RetentionPolicy?
     var holds: Set<UInt64> = []
     var erasures: Set<UInt64> = []
@@ -43,6 +42,10 @@ struct ModelSettings: Equatable {
         func has(_ kind: BlockKind, _ key: UInt64) -> Bool { lists[kind.list]?[key] != nil }
         if has(.user, event.userKey) || has(.network, event.networkKey) { return true }
         return (event.kind == .payment || event.kind == .payout) && has(.merchant, event.merchantKey)
+    }
+
+    mutating func convertRules() {
+        rules?.replace(LedgerClients.storedCounterEnd, with: LedgerClients.convertedCounterEnd)
     }
 
     func allows(_ user: UInt64) -> Bool { lists[Allowances.list]?[user] ?? 0 > 0 }
@@ -124,7 +127,7 @@ struct ModelSettings: Equatable {
                 lists[name, default: [:]][value.key] = max(details.until ?? .max, before[value.key] ?? 0)
             }
         case .addToList(let name, let values, let details):
-            if lists[name] == nil, version >= .v0_5, isDeclared(list: name) { lists[name] = [:] }
+            if lists[name] == nil, isDeclared(list: name) { lists[name] = [:] }
             guard let before = lists[name] else { return false }
             for value in values { lists[name]?[value.key] = details.until ?? before[value.key] ?? .max }
         case .removeFromList(let name, let keys):

@@ -62,7 +62,7 @@ final class SimulatedCheckpoints: Checkpoints, @unchecked Sendable {
             counts: [.id: node.random.pick([16, .max, .max])])
         return RecordStorage(
             cacheSize: size, onFailure: { self.cluster.fail("records: \(self.node.id): \($0)") },
-            makeStore: { _ in self.makeStore(MemoryKeyValueStore.Content()) })
+            makeStore: { self.makeStore(MemoryKeyValueStore.Content()) })
     }
 
     private func makeStore(_ content: MemoryKeyValueStore.Content) -> MemoryKeyValueStore {

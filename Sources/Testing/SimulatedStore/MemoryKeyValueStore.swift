@@ -8,7 +8,6 @@ package final class MemoryKeyValueStore: KeyValueStore {
 
     /// Whether `paceCompactions` has been called. A test may reset it.
     package let isPaced = Mutex(false)
-    package let isUpgraded = Mutex(false)
     private let content: Mutex<Content>
     private let isFull: @Sendable () -> Bool
 
@@ -23,8 +22,6 @@ package final class MemoryKeyValueStore: KeyValueStore {
 
     /// It has no work of its own, so it never pauses.
     package func paceCompactions(by pause: @escaping @Sendable () -> Void) { isPaced.withLock { $0 = true } }
-
-    package func upgradeFormat() { isUpgraded.withLock { $0 = true } }
 
     package func view() -> any KeyValueView { snapshot }
 

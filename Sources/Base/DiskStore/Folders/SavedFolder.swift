@@ -8,7 +8,7 @@ import Glibc
 /// A store that lacks a table would silently have an earlier content. The inventory makes that an error. It has a line for
 /// each file: with the size of a table, which has checksums of its own, and with the hash of any other file.
 struct SavedFolder {
-    /// It names the format of the tables. The folders of RocksDB have none.
+    /// It names the format of the tables.
     static let formatFile = "FORMAT"
 
     let path: String
@@ -67,7 +67,7 @@ struct SavedFolder {
     /// The files that a store is opened from.
     private func fileNames() throws(FileError) -> [String] {
         try FolderTree.children(of: path)
-            .filter { Self.isTable($0) || $0 == Self.formatFile || $0.hasPrefix("MANIFEST-") || $0 == "CURRENT" }
+            .filter { Self.isTable($0) || $0 == Self.formatFile }
             .sorted()
     }
 

@@ -103,8 +103,8 @@ public struct BacktestEffects: Sendable {
                 now.reasons.contains(where: \.isOfBlock) || rule.yields(to: live, in: candidate ?? then.rules)
             if rule.mode == .shadow, let decision = rule.decision, !isOverruled {
                 own.decision = decision
-                // In version 2 a rule leaves the model's block as it is, unless it approves.
-                if (candidate ?? then.rules).version >= 2, decision != .approve, now.decision == .block {
+                // A rule leaves the model's block as it is, unless it approves.
+                if (candidate ?? then.rules).language == .current, decision != .approve, now.decision == .block {
                     own.decision = .block
                 }
                 if wasApproved != (decision == .approve), !causes.contains(rule.id) { add(own, effect, of: rule.id) }
@@ -150,7 +150,7 @@ extension RuleDescription {
 
     fileprivate func yields(to others: [Self], in program: RuleProgram) -> Bool {
         var outcome = RuleOutcome()
-        outcome.version = UInt8(program.version)
+        outcome.language = program.language
         for rule in others + [self] { outcome.add(rule.decision, priority: rule.priority) }
         return outcome.decision != decision
     }

@@ -24,7 +24,7 @@ package struct SuggestedRule: Sendable, Equatable {
     static func program(of suggested: [SuggestedRule], beside rules: RuleProgram) throws -> RuleProgram {
         var root = try RuleDocument.parse(rules.text) ?? [:]
         root["rules"] = try RuleDocument.parse("[\(suggested.map(\.flowText).joined(separator: ", "))]")
-        return try RuleProgram(yaml: serialize(node: root, width: -1, allowUnicode: true))
+        return try RuleProgram(yaml: serialize(node: root, width: -1, allowUnicode: true), source: rules.source)
     }
 
     /// The text with this rule, unless it has the id already. Comments and layout stay. The result is not compiled.

@@ -178,15 +178,13 @@ public enum Feature: UInt8, CaseIterable, Sendable {
 
     @inlinable public static var count: Int { Int(refundExcess.rawValue) + 1 }
 
-    /// How many there are in a version.
-    public static func count(in version: ClusterVersion) -> Int {
-        version >= .v0_5 ? count : Int(payeeFrauds.rawValue) + 1
+    /// The numbers of features that a stored model can have. New features come last.
+    package static var countsOfModels: [Int] {
+        [amountRank, newUserRank, retries].map { Int($0.rawValue) } + [fewestInModelFormat3, count]
     }
 
-    /// How many the models of each release know. New features come last.
-    package static var countsOfModels: [Int] {
-        [amountRank, newUserRank, retries].map { Int($0.rawValue) } + [count(in: .v0_4), count]
-    }
+    /// A model of format 3 has at least so many features.
+    package static var fewestInModelFormat3: Int { Int(payeeFrauds.rawValue) + 1 }
 }
 
 /// The features of one payment, in the order of `Feature.allCases`. It has a fixed size and uses no heap memory. No

@@ -17,8 +17,6 @@ public struct Observation: Sendable {
     package var isDueForRecheck = false
     /// The customer's attempts of the hour before that were blocked, as far as the profile has them.
     package var stoppedInHour: UInt8 = 0
-    /// The cluster's. The payment is judged as this version does it.
-    package var version = ClusterVersion.latest
 
     public init(features: FeatureVector, token: Token) {
         self.features = features

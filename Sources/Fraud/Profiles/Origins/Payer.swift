@@ -10,13 +10,12 @@ struct Payer {
     /// A tester of cards may keep the e-mail address and the device, but is declined more often than this.
     private static let honestDeclines: UInt32 = 3
 
-    let version: ClusterVersion
     /// Names the customer in the profiles of origins.
     let mark: UInt32
     let isGuest: Bool
     /// The customer is no stranger at any origin.
     fileprivate(set) var isVouchedFor = false
-    /// As a first visit before version 0.5.
+    /// What the customer's profile says about this event. A guest has none.
     fileprivate(set) var visit = Visit()
     fileprivate(set) var repetition = Newcomers.Repetition.none
 
@@ -27,10 +26,9 @@ struct Payer {
     }
 
     /// Only its mark is of use.
-    init(of event: borrowing PaymentEvent, in version: ClusterVersion) {
-        self.version = version
+    init(of event: borrowing PaymentEvent) {
         isGuest = event.userKey == 0
-        mark = OriginProfile.mark(ofUser: isGuest && version >= .v0_5 ? event.guestKey : event.userKey)
+        mark = OriginProfile.mark(ofUser: isGuest ? event.guestKey : event.userKey)
     }
 
     func isStranger(to origin: OriginProfile) -> Bool { !isVouchedFor && (isGuest || !origin.has(mark)) }
@@ -68,9 +66,8 @@ struct Payer {
 extension Profiles {
     /// For an event that is not folded yet, or for a fact that follows it.
     func payer(of event: PaymentEvent, hasKnownDevice: Bool = false) -> Payer {
-        var payer = Payer(of: event, in: version)
+        var payer = Payer(of: event)
         payer.isVouchedFor = hasKnownDevice
-        guard payer.version >= .v0_5 else { return payer }
         if !payer.isGuest {
             payer.visit = records.read(RecordKey(.user, event.userKey)) { $0.user?.value.visit(of: event) } ?? Visit()
         }

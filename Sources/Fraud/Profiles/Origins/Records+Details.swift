@@ -15,12 +15,12 @@ extension PaymentEvent {
     /// An e-mail address comes twice if it is another spelling of its `Mailbox`. Only the profile of the spelling has the
     /// frauds from before version 0.5.
     @inline(__always)
-    func forEachDetail(in version: ClusterVersion, _ body: (SharedDetail, RecordKey) -> Void) {
+    func forEachDetail(_ body: (SharedDetail, RecordKey) -> Void) {
         guard hasDetails else { return }
         for detail in SharedDetail.allCases {
             if let key = key(of: detail) { body(detail, key) }
         }
-        if mailboxKey != 0, version >= .v0_5 { body(.email, RecordKey(.value, mailboxKey)) }
+        if mailboxKey != 0 { body(.email, RecordKey(.value, mailboxKey)) }
     }
 
     fileprivate var countsForDetails: Bool { kind.isScored || kind == .incoming }
@@ -28,7 +28,7 @@ extension PaymentEvent {
 
 extension Records {
     func observeDetails(of event: PaymentEvent, by payer: Payer, into features: inout FeatureVector) {
-        event.forEachDetail(in: payer.version) { detail, key in
+        event.forEachDetail { detail, key in
             func raise(_ feature: Feature, to value: Float) { features[feature] = max(features[feature], value) }
             let profile = read(key) { $0.origin?.value } ?? OriginProfile()
             let users = Float(profile.arrivals) + (profile.has(payer.mark) ? 0 : 1)
@@ -36,7 +36,6 @@ extension Records {
             if frauds > 0, detail != .card, isClearedGuest(of: event, in: profile) { frauds = 0 }
             raise(detail.users, to: users)
             raise(detail.frauds, to: frauds)
-            guard payer.version >= .v0_5 else { return }
             raise(detail.fraudShare, to: min(frauds / max(users - 1 - profile.burstArrivals, 1), 1))
             raise(detail.surge, to: profile.surge(ofDetailWith: payer, at: event.timeUpToArrival))
         }
@@ -75,7 +74,7 @@ extension Records {
     mutating func foldDetails(of event: PaymentEvent, by payer: Payer) -> [RecordKey] {
         var defrauded: [RecordKey] = []
         guard event.countsForDetails else { return defrauded }
-        event.forEachDetail(in: payer.version) { detail, key in
+        event.forEachDetail { detail, key in
             changeOrigin(key) { profile in
                 profile.updateBalance(of: detail, usedBy: payer)
                 guard profile.frauds(at: event.timeUpToArrival) == 0 else { return defrauded.append(key) }
@@ -101,7 +100,7 @@ extension Records {
     mutating func foldDetails(from before: PaymentFacts, to after: PaymentFacts, by payer: Payer) {
         let event = after.event
         guard event.countsForDetails else { return }
-        event.forEachDetail(in: payer.version) { detail, key in
+        event.forEachDetail { detail, key in
             let isNew = before.event.key(of: detail) != event.key(of: detail)
             let verdict = isNew ? nil : before.verdict
             guard isNew || verdict != after.verdict else { return }
@@ -127,15 +126,12 @@ extension Records {
 extension OriginProfile {
     /// A balance begins with a guest's first use of the value, and ends when an account uses it.
     fileprivate mutating func updateBalance(of detail: SharedDetail, usedBy payer: Payer) {
-        guard payer.version >= .v0_5, detail == .card || detail == .email else { return }
+        guard detail == .card || detail == .email else { return }
         if !payer.isGuest { guestCents = nil } else if payments == 0 { guestCents = 0 }
     }
 
     fileprivate mutating func addUse(by event: PaymentEvent, _ payer: Payer, countsCustomer: Bool) {
         let time = event.timeUpToArrival
-        guard payer.version >= .v0_5 else {
-            return countsCustomer ? addUse(by: event) : addAttempt(at: time, isStranger: true, becomesUsual: true)
-        }
         let isNewAccount = payer.isNewAccount(to: self)
         if isNewAccount, countsCustomer { return addNewAccount(payer.mark, at: time) }
         addAttempt(at: time, isStranger: isNewAccount, becomesUsual: true)

@@ -24,9 +24,6 @@ public struct Records: Sendable {
     /// The log's time, which dates changes for `RecordShard.changedKeys`. With zero, no such journal is kept.
     public var clock: Int64 = 0
 
-    /// The cluster's version. Its programs must be able to open the store's files.
-    public var version = ClusterVersion.latest
-
     /// No records. The store is made when it is first needed.
     public init(in storage: RecordStorage? = nil) { self.init(StoredRecords(emptyIn: storage)) }
 
@@ -232,7 +229,7 @@ public struct Records: Sendable {
         let layer = exchange(&young, with: .empty)
         sealed = layer
         pendingWrite = RecordWrite(
-            erasures: erasures, clock: clock, version: version, onto: stored, share: share,
+            erasures: erasures, clock: clock, onto: stored, share: share,
             changeCount: layer.size.count
         ) { [layer].changes(inShard: $0) }
     }

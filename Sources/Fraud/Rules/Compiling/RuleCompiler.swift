@@ -16,17 +16,12 @@ struct RuleCompiler {
     private(set) var scope = RuleScope()
     private(set) var warnings: [RuleError] = []
 
-    private static let versionWarning = """
-        these rules have the meaning of version 1, in which review or challenge can replace a block or an alert. \
-        Write "version: 2" as the first line, and only a rule that approves makes a decision milder
-        """
-
     /// Compiles all but the rules.
     init(_ document: RuleDocument, warns: Bool = false, placeholders: Placeholders? = nil) {
         scope.placeholders = placeholders
-        scope.version = document.version
+        scope.language = document.language
+        scope.source = document.source
         scope.warns = warns || document.checksCodes
-        if document.version == 1 { warnings.append(RuleError(line: document.versionLine, reason: Self.versionWarning)) }
         scope.fields = document.fields
         scope.lists = document.lists
         scope.checksCodes = document.checksCodes
@@ -52,12 +47,6 @@ struct RuleCompiler {
                 counterFaults.append(error)
             }
         }
-        let capacity = counters.reduce(0) { $0 + $1.shape.capacity }
-        if capacity > RuleProgram.maximumCells, let last = document.counters.last {
-            counterFaults.append(
-                RuleDocument.error(
-                    last.node, "the capacities of all counters are \(capacity), at most \(RuleProgram.maximumCells)"))
-        }
     }
 
     private mutating func position(of definition: CounterDefinition) -> Int {
@@ -70,8 +59,8 @@ struct RuleCompiler {
     mutating func countFeatures() throws(RuleError) -> [(feature: Feature, counter: Int)] {
         var found: [(Feature, Int)] = []
         for feature in Feature.allCases where code.features.contains(feature) {
-            guard let counter = feature.counter(inVersion: scope.version) else { continue }
-            var compiler = CounterCompiler(RuleScope(), RuleCode())
+            guard let counter = feature.counter(in: scope.language) else { continue }
+            var compiler = CounterCompiler(RuleScope(language: scope.language), RuleCode())
             found.append((feature, position(of: try compiler.compile(counter))))
         }
         return found

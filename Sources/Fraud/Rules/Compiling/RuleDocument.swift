@@ -40,8 +40,8 @@ package struct RuleDocument {
         let byCurrency: [CurrencyTag: Double]
     }
 
-    package private(set) var version = 1
-    private(set) var versionLine = 1
+    let source: RuleSource
+    package private(set) var language: RuleLanguage
     /// Where each list is declared.
     private(set) var listLines: [String: Int] = [:]
     private(set) var reviewPoints = 0.5
@@ -62,7 +62,9 @@ package struct RuleDocument {
 
     /// Reads all that is in order, and notes the rest in `faults`. Throws if the text is not YAML, or something else than
     /// rules.
-    package init(yaml: String, checksCodes: Bool = false) throws(RuleError) {
+    package init(yaml: String, source: RuleSource = .new, checksCodes: Bool = false) throws(RuleError) {
+        self.source = source
+        language = source.impliedLanguage
         self.checksCodes = checksCodes
         guard let root = try Self.parse(yaml) else {
             throw RuleError(line: 1, reason: "there is nothing here; expected rules: and a list of rules")
@@ -70,10 +72,7 @@ package struct RuleDocument {
         let sections = try fields(
             of: root, known: ["version", "decision", "amounts", "lists", "fields", "counters", "rules"],
             what: "the rules")
-        if let node = sections["version"] {
-            version = note(try Self.version(node)) ?? 1
-            versionLine = Self.line(node)
-        }
+        if let node = sections["version"] { language = note(try readLanguage(node)) ?? language }
         if let decision = sections["decision"] { readDecision(decision) }
         if let lists = sections["lists"] { readLists(lists) }
         if let amounts = sections["amounts"] { readAmounts(amounts) }
@@ -101,12 +100,18 @@ package struct RuleDocument {
 
     // MARK: Sections
 
-    private static func version(_ node: Node) throws(RuleError) -> Int {
-        let version = try scalar(node, "version")
-        guard version == "1" || version == "2" else {
-            throw error(node, "version must be 1 or 2 and is \"\(RuleNames.excerpt(version))\"")
+    private func readLanguage(_ node: Node) throws(RuleError) -> RuleLanguage {
+        switch try Self.scalar(node, "version") {
+        case "2": return .current
+        case "1" where source != .new: return .first
+        case "1":
+            throw Self.error(
+                node,
+                "version 1 of the language is gone. Remove this line, and run a backtest: the strictest decision then "
+                    + "counts, unless a rule approves")
+        case let other:
+            throw Self.error(node, "version must be 2 or left out, and is \"\(RuleNames.excerpt(other))\"")
         }
-        return version == "1" ? 1 : 2
     }
 
     private mutating func readDecision(_ node: Node) {
@@ -161,13 +166,15 @@ package struct RuleDocument {
             name, try oneOf(FieldType.allCases, scalar(node, name), node, "the type of field \(name)") { $0.rawValue })
     }
 
+    private var counterKeys: [String] { source == .new ? CounterCompiler.keys : CounterCompiler.keys + ["capacity"] }
+
     private mutating func readCounters(_ node: Node) {
         guard let pairs = note(try Self.pairs(of: node, "counters", atMost: RuleProgram.maximumCounters)) else {
             return unreadable.append("counters.")
         }
         for (name, value) in pairs {
             if note(try Self.checkName(name, value, "a counter")) != nil,
-                let entries = note(try fields(of: value, known: CounterCompiler.keys, what: "a counter"))
+                let entries = note(try fields(of: value, known: counterKeys, what: "a counter"))
             {
                 counters.append(Counter(name: name, node: value, entries: entries))
             } else {

@@ -219,7 +219,6 @@ extension RuleExpressionParser {
         case .country: value = CountryTag(name).map { Double($0.rawValue) }
         case .channel:
             value = PaymentChannel(name: name).map { Double($0.rawValue) }
-            if name == PaymentChannel.merchantInitiated.name { code.since = .v0_5 }
         case .weekday: value = RuleVocabulary.weekdays.firstIndex(of: name).map { Double($0) }
         case .choice(let choice): value = choice.number(of: name).map { Double($0) }
         case .flag: value = ["false", "true"].firstIndex(of: name).map { Double($0) }

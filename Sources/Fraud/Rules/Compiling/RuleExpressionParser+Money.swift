@@ -49,9 +49,9 @@ extension RuleExpressionParser {
         case (.unclear?, _), (_, .unclear?):
             guard namesCurrency else { return .unclear }
             throw ExpressionError(left.offset, "a product of two amounts has no currency that could be converted")
-        case (.payment?, _) where scope.version == 1 && !namesCurrency,
-            (_, .payment?) where scope.version == 1 && !namesCurrency:
-            // Version 1 takes a feature in euros for a bare number.
+        case (.payment?, _) where scope.language == .first && !namesCurrency,
+            (_, .payment?) where scope.language == .first && !namesCurrency:
+            // The first language takes a feature in euros for a bare number.
             return .payment
         case (.named(let currency)?, _), (_, .named(let currency)?): common = .named(currency)
         case (.written(let currency)?, .written?): common = .written(currency)
@@ -70,8 +70,8 @@ extension RuleExpressionParser {
         guard right.unit != nil else { return left.unit }
         guard operation == .divide else { return left.unit == nil ? right.unit : .unclear }
         try align(left, right)
-        // Version 1 calls an amount divided by a feature money.
-        return left.type == .money && right.type != .money && scope.version == 1 ? .unclear : nil
+        // The first language calls an amount divided by a feature money.
+        return left.type == .money && right.type != .money && scope.language == .first ? .unclear : nil
     }
 }
 

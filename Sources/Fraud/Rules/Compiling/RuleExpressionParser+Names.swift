@@ -115,8 +115,8 @@ extension RuleExpressionParser {
     }
 
     private mutating func amounts(_ name: String, _ token: RuleToken) -> Operand? {
-        // The standard rules of earlier versions declare this table, and scripts add their rules to the standard ones.
-        if name == "amounts.euro", scope.version >= 2, scope.tables["euro"] == nil {
+        // A stored text may use this table without declaring it.
+        if name == "amounts.euro", scope.source != .new, scope.language == .current, scope.tables["euro"] == nil {
             code.emitConstant(1)
             return Operand(type: .money, offset: token.offset, unit: .written(CurrencyTag("EUR")!))
         }
@@ -179,7 +179,7 @@ extension RuleExpressionParser {
         switch argument.type {
         case .key(let kind):
             code.emit(RuleInstruction(kind == .device ? .deviceKnown : kind == .user ? .userKnown : .merchantKnown))
-        // A text that is no IP address is unknown. Counters are replicated, and must count as those of version 0.3 do.
+        // A text that is no IP address is unknown. A counter takes it for known, as its stored cells have done.
         case .text(let text) where text.type == .ip && !scope.isCounter:
             code.emit(.within(text, []))
             code.emit(RuleInstruction(.known))

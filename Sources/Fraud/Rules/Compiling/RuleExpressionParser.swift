@@ -2,8 +2,8 @@ import Events
 
 /// The names that an expression may use in addition to the fixed vocabulary.
 struct RuleScope {
-    /// The version of the language.
-    var version = 1
+    var language = RuleLanguage.current
+    var source = RuleSource.new
     /// The regular expressions that counters have used up.
     var patternCount = 0
     /// Looks for conditions that are never true.

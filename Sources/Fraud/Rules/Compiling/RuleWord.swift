@@ -1,3 +1,4 @@
+import Basics
 import Events
 import Yams
 
@@ -39,7 +40,7 @@ package struct RuleWord: Sendable {
 
     /// The fields, counters, lists and tables of amounts that rules declare.
     package static func declared(in yaml: String) throws(RuleError) -> [RuleWord] {
-        let document = try RuleDocument(yaml: yaml)
+        let document = try RuleDocument(yaml: yaml, source: .stored(in: .latest))
         var words = document.fields.map { RuleWord("fields.\($0.name)", .field, "own field of the type \($0.type)") }
         for counter in document.counters {
             let parts = CounterCompiler.keys.compactMap { key in counter.entries[key].map { "\(key) \(text($0))" } }

@@ -3,7 +3,7 @@ import Yams
 
 /// Compiles one entry of the section `counters`.
 struct CounterCompiler {
-    static let keys = ["by", "within", "where", "sum", "distinct", "since", "last", "in", "reset", "capacity"]
+    static let keys = ["by", "within", "where", "sum", "distinct", "since", "last", "in", "reset"]
 
     private(set) var warnings: [RuleError] = []
 
@@ -80,7 +80,7 @@ struct CounterCompiler {
         }
     }
 
-    /// Refuses money without a clear currency. Rules that version 0.3 may have stored only get a warning.
+    /// Refuses money without a clear currency. Stored rules of the first language only get a warning.
     private mutating func checkUnit(
         of value: CounterDefinition.Expression, in currency: CurrencyTag?, _ counter: RuleDocument.Counter
     ) throws(RuleError) {
@@ -94,10 +94,11 @@ struct CounterCompiler {
             try report(
                 "multiplies two amounts, which gives no currency; write sum: amount with in: EUR, "
                     + "and set your rates with `redoubt rates set`",
-                refuses: scope.checksCodes || scope.version >= 2 || currency != nil)
+                refuses: scope.language == .current || currency != nil)
         } else if currency == nil {
             try report(
-                "does not name the currency of its amounts; add one, such as in: EUR", refuses: scope.version >= 2)
+                "does not name the currency of its amounts; add one, such as in: EUR",
+                refuses: scope.language == .current)
         }
         if steps.contains(.text), steps.contains(.multiply) || steps.contains(.divide) {
             try report(
@@ -110,9 +111,6 @@ struct CounterCompiler {
     private func conflict(in shape: CounterShape) -> String? {
         let later = code.laterFacts
         if shape.resets, shape.measure != .count, shape.measure != .sum { return "can only reset a count or a sum" }
-        if later.contains(.label), later != .label, scope.version < 2 {
-            return "can't read label together with decision or outcome, unless the rules have the line version: 2"
-        }
         guard shape.measure == .last, !later.isDisjoint(with: [.label, .outcome]) else { return nil }
         return "can't keep a last value by label or outcome, which may come later"
     }

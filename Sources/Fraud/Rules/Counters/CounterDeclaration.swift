@@ -1,3 +1,4 @@
+import Basics
 import Events
 import Yams
 
@@ -11,7 +12,7 @@ package struct CounterDeclaration: Sendable, Equatable {
     package let compiled: CounterDefinition
 
     package init(text: String) throws(RuleError) {
-        let counters = try RuleProgram(yaml: text).counters
+        let counters = try RuleProgram(yaml: text, source: .stored(in: .latest)).counters
         guard counters.count == 1 else { throw RuleError(line: 1, reason: "\(counters.count) counters, expected one") }
         self.text = text
         compiled = counters[0]
@@ -24,7 +25,7 @@ package struct CounterDeclaration: Sendable, Equatable {
         let tables = Set(code.instructions.filter { $0.operation == .table }.map { Int($0.index) })
         self.compiled = compiled
         text = """
-            version: \(document.version)
+            version: \(document.language.rawValue)
             fields: \(Self.mapping(fields.map { "\($0.name): \($0.type.rawValue)" }))
             lists: \(Self.mapping(lists.map { "\($0.key): \($0.value.name)" }))
             amounts: \(Self.mapping(tables.map { document.tables[$0] }.map { "\($0.name): \(Self.flow($0.node))" }))

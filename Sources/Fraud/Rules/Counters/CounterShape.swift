@@ -15,7 +15,7 @@ public struct CounterShape: Sendable, Equatable {
 
     public let measure: Measure
     public let windowMicroseconds: Int64
-    /// In cells. It limits nothing, but rules may name it.
+    /// It limits nothing. Stored counters have it in their identity and in their bytes, and a new text can't set it.
     public var capacity = defaultCapacity
     /// The customer is the key or a part of it. An erasure finds such cells.
     public var isByUser = false

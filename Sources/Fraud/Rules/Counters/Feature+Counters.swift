@@ -5,7 +5,7 @@ import Yams
 /// gets the true number from a counter, or is refused if it asks for more than the ceiling.
 extension Feature {
     /// The counter that rules get in its place; nil if they get the profile's number.
-    func counter(inVersion version: Int) -> RuleDocument.Counter? {
+    func counter(in language: RuleLanguage) -> RuleDocument.Counter? {
         var entries: [String: String]
         switch self {
         case .count24h, .count7d, .count30d: entries = ["by": "user"]
@@ -14,7 +14,7 @@ extension Feature {
         case .merchantCount1h, .merchantCount1d, .merchantCount7d, .merchantCount30d: entries = ["by": "merchant"]
         default: return nil
         }
-        if version >= 2, isInEuros { entries["in"] = "EUR" }
+        if language == .current, isInEuros { entries["in"] = "EUR" }
         let common = ["where": "kind == payment", "within": window]
         return RuleDocument.Counter(
             name: name, node: Node(name), entries: entries.merging(common) { own, _ in own }.mapValues { Node($0) })

@@ -66,6 +66,12 @@ struct YAMLText {
         return inserting(lineBreak + newLine(in: sequence) + item, at: endOfLine(at: end(of: sequence)))
     }
 
+    /// Adds an entry such as `version: 2` to the top level, before all others.
+    func prepending(_ entry: String) -> String {
+        if isFlow(root) { return inserting("\(entry), ", at: start(of: root) + 1) }
+        return inserting(entry + newLine(in: root), at: start(of: root))
+    }
+
     /// Adds a section with one pair to the top level, before the section `next`.
     func addingSection(_ name: String, with key: String, _ value: String, before next: String) -> String {
         let pair = "\(Self.scalar(key, inFlow: isFlow(root))): \(Self.scalar(value, inFlow: isFlow(root)))"

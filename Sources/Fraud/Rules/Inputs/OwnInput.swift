@@ -37,16 +37,15 @@ public struct OwnInput: Sendable, Equatable {
     /// Below all that is known.
     package static let unknown: Float = -1e30
     package static let maximumCategories = 128
-    /// The limits for one model: what rules may declare, and 16 counters more for own ids.
+    /// The limit for one model: what rules may declare, and 16 counters more for own ids.
     package static let maximumCounters = RuleProgram.maximumCounters + 16
-    package static let maximumCells = maximumCounters * CounterShape.defaultCapacity
 
     /// As rules write it, such as `fields.prepaid`.
     public let name: String
     /// It changes with the field's type or the counter's definition.
     package let identity: UInt64
     package let isText: Bool
-    /// Nil for a counter in a model of version 0.3, which has only the identity.
+    /// Nil for a counter in a model of format 2, which has only the identity.
     let definition: Definition?
     /// The most common first.
     package var categories: [Category] = []
@@ -55,6 +54,11 @@ public struct OwnInput: Sendable, Equatable {
 
     package var counter: CounterDefinition? {
         if case .counter(let declaration) = definition { declaration.compiled } else { nil }
+    }
+
+    /// The text from which `CounterDeclaration` makes its counter again.
+    package var counterText: String? {
+        if case .counter(let declaration) = definition { declaration.text } else { nil }
     }
 
     /// The own field whose value it is.
@@ -106,7 +110,7 @@ extension OwnInput {
 // MARK: - Bytes
 
 extension OwnInput {
-    /// Version 0.3 has the first two.
+    /// A model of format 2 has only the first two.
     private enum Form: UInt8, ByteCodable {
         case number, text, declaredCounter
     }

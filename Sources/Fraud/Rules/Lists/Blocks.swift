@@ -4,9 +4,9 @@ package import Security
 /// What a block compares its value with.
 public enum BlockKind: Sendable, Equatable {
     case user, device, ip
-    /// A payee, by its id or its name. From version 0.4 on.
+    /// A payee, by its id or its name.
     case merchant
-    /// A /24 of IPv4 or a /64 of IPv6. From version 0.4 on.
+    /// A /24 of IPv4 or a /64 of IPv6.
     case network
     /// An own field, which the rules need not declare.
     case field(String)
@@ -89,7 +89,7 @@ public enum BlockKind: Sendable, Equatable {
 extension Reason {
     static let block = (code: "blocked_by_hand", beginning: "blocked by hand: the ")
 
-    /// A rule from before version 0.3 may have the same code.
+    /// A stored rule may have the same code.
     package var isOfBlock: Bool { code == Self.block.code && text.hasPrefix(Self.block.beginning) }
 }
 

@@ -2,7 +2,7 @@ extension RuleProgram {
     /// With those about lists that exist with another kind than the rules declare. Rules take such a list for empty.
     public func warnings(with stored: ValueLists) -> [RuleError] {
         let mistaken = stored.lists.filter { lists[$0.name] ?? $0.kind != $0.kind }
-        guard !mistaken.isEmpty, let document = try? RuleDocument(yaml: text) else { return warnings }
+        guard !mistaken.isEmpty, let document = try? document() else { return warnings }
         let more = mistaken.map { list in
             RuleError(
                 line: document.listLines[list.name] ?? 1,

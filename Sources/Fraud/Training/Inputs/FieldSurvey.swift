@@ -7,7 +7,8 @@ public import Detection
 /// get them. The survey sees no labels, and its memory does not grow with the number of payments.
 public struct FieldSurvey: Sendable {
     private static let maximumIDs = 3
-    private static let counterCapacity = 1_000_000
+    /// About as many cells as a counter for an own id should need.
+    private static let cellsOfCounter = 1_000_000
 
     /// By the bytes of their names.
     private var fields: [ArraySlice<UInt8>: SurveyedField] = [:]
@@ -116,7 +117,7 @@ public struct FieldSurvey: Sendable {
     /// The longest window up to this one whose payments fit a counter, at two cells each and with room to double.
     private func window(upToHours most: Int, for field: SurveyedField) -> String {
         let span = max(Double(lastMicroseconds - firstMicroseconds) / 3.6e9, 24)
-        let fitting = Double(Self.counterCapacity / 4) * span / Double(field.present.payments)
+        let fitting = Double(Self.cellsOfCounter / 4) * span / Double(field.present.payments)
         let hours = [720, 168, 24].first { $0 <= most && Double($0) <= fitting }
         return hours.map { "\($0 / 24)d" } ?? "1h"
     }
@@ -135,7 +136,7 @@ public struct FieldSurvey: Sendable {
                 version: 2
                 fields: {\(field): \(id.type.rawValue)}
                 counters:
-                  \(name): {by: fields.\(field), within: \(window), \(measure), capacity: \(Self.counterCapacity)}
+                  \(name): {by: fields.\(field), within: \(window), \(measure)}
                 rules: []
                 """
             do {

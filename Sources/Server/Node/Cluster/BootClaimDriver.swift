@@ -231,7 +231,7 @@ actor BootClaimDriver {
         // This node may need the answer of a member that has moved.
         case .application(let text, _, _, _):
             if let address = PeerAddress(text) { transport?.suggest(address, for: node) }
-        case .conversion(let stage): heard(stage, from: node)
+        case .conversionStage(let stage, let version): heard(stage, version: version, from: node)
         default: break
         }
     }
@@ -276,7 +276,8 @@ actor BootClaimDriver {
         for node in connected { tellStage(to: node) }
     }
 
-    func heard(_ stage: ConversionStage, from node: NodeID) {
+    func heard(_ stage: ConversionStage, version: UInt8, from node: NodeID) {
+        guard version == ClusterVersion.latest.rawValue else { return }
         roll.others[node.number] = stage
         guard roll.own == .current, stage != .current else { return }
         tellStage(to: node)
@@ -293,7 +294,8 @@ actor BootClaimDriver {
 
     private func tellStage(to node: NodeID) {
         guard let stage = roll.stage(toTell: node.number) else { return }
-        _ = transport?.send(ClusterMessage.conversion(stage).frame(), to: node, over: .control)
+        let message = ClusterMessage.conversionStage(stage, version: ClusterVersion.latest.rawValue)
+        _ = transport?.send(message.frame(), to: node, over: .control)
     }
 
     /// As `handOver`, for a replica that only agrees on a conversion.

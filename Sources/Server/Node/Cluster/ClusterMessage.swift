@@ -13,8 +13,7 @@ import Synchronization
 /// Messages between nodes about membership and leadership, in addition to those of the cores.
 package enum ClusterMessage: Codable, Equatable, Sendable {
     /// Sent by a node with an empty disk that asks to join, and by a member that is not where the membership says: the
-    /// addresses where it is reached, and the `ClusterVersion` that it knows. Version 0.1 sends no version and reads none,
-    /// here and below, and ignores what members send.
+    /// addresses where it is reached, and the `ClusterVersion` that it knows.
     /// `timeline` is the root of the timeline that its database holds.
     case application(address: String, url: String, version: UInt8?, timeline: String? = nil)
     /// Why the node is not admitted yet. With an index: the node is not in the committed membership of that entry.
@@ -32,8 +31,9 @@ package enum ClusterMessage: Codable, Equatable, Sendable {
     /// Each member asks the others for their time. `asked` is the monotonic time of the question.
     case clockQuestion(asked: Int64)
     case clockAnswer(asked: Int64, time: Int64)
-    /// See `ConversionRoll`. Only a node that must convert sends it unasked, because version 0.4 does not know it.
-    case conversion(ConversionStage)
+    /// See `ConversionRoll`. It names the sender's version, because only nodes of one version can convert together. The
+    /// previous release does not know it, so only a node that must convert sends it unasked.
+    case conversionStage(ConversionStage, version: UInt8)
 
     /// A frame of kind `cluster` with JSON content, because these messages are few and small.
     package func frame() -> [UInt8] {
@@ -147,7 +147,8 @@ final class ClusterEvents: ClusterDelegate, NodePart {
         case .mayBeginNewLife: core.giveUpLostState()
         case .request(let id, let request): Task { await administrator.perform(request, id: id, for: node) }
         case .response(let id, let response): administrator.answered(id, response)
-        case .conversion(let stage): bootClaimDriver.assumeIsolated { $0.heard(stage, from: node) }
+        case .conversionStage(let stage, let version):
+            bootClaimDriver.assumeIsolated { $0.heard(stage, version: version, from: node) }
         case .clockQuestion(let asked): clockWatch.answer(node, asked: asked)
         case .clockAnswer(let asked, let time): clockWatch.heard(time, from: node, asked: asked)
         }

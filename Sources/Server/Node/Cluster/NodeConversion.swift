@@ -54,7 +54,7 @@ struct NodeConversion: Sendable {
         guard installation.unfinished == nil else { return false }
         guard directory.hasLog else { return true }
         let newest = try LedgerCheckpoint.newest(in: directory.checkpoints, clusterID: identity.clusterID).checkpoint
-        return try newest.map(Conversion.isCurrent) ?? false
+        return newest.map { Conversion.isCurrent($0, in: directory.checkpoints) } ?? false
     }
 
     private func convert(
@@ -65,7 +65,10 @@ struct NodeConversion: Sendable {
         let start = try ConversionStart(
             checkpoints: directory.checkpoints, clusterID: identity.clusterID, founding: identity.founding, storage)
         try NodeCore.check(recovered, against: start.index, logger)
-        if try !Conversion.hasEntry(in: log, after: start.index) { await waitForMembers() }
+        if try !Conversion.hasEntry(in: log, after: start.index) {
+            if let notice = try Conversion.earlyNotice(for: start.state, before: log) { logger.warning("\(notice)") }
+            await waitForMembers()
+        }
         await driver.announce(.converting)
         Task { await watchForLeftBehind(log, after: start.index) }
 
@@ -88,12 +91,13 @@ struct NodeConversion: Sendable {
             end.fail(failure)
         }
         try await driver.handOver(to: replica, agreement, cluster: BootEvents(driver))
-        let index = try await onOwnThread("conversion") {
+        let (index, notices) = try await onOwnThread("conversion") {
             try agreement.convert(
                 start, savingIn: directory.conversion, checkpoints: directory.checkpoints, progress: report)
         }
-        history.record(
-            .upgrade, term: replica.overview.status.term, index: index, "converted to \(ClusterVersion.latest)")
+        for notice in notices { logger.warning("\(notice)") }
+        let summary = (["converted to \(ClusterVersion.latest)"] + notices).joined(separator: "; ")
+        history.record(.upgrade, term: replica.overview.status.term, index: index, summary)
         logger.notice("the conversion is finished, and this node restarts", metadata: ["index": "\(index)"])
         end.restart()
     }
@@ -136,7 +140,7 @@ struct NodeConversion: Sendable {
 
 extension DataDirectory {
     func needsConversion(_ log: RaftLog, clusterID: String) throws -> Bool {
-        try Conversion.isNeeded(LedgerCheckpoint.newest(in: checkpoints, clusterID: clusterID).checkpoint, log)
+        try Conversion.isNeeded(checkpoints: checkpoints, clusterID: clusterID, log)
     }
 }
 

@@ -52,12 +52,6 @@ final class Upgrade: NodePart {
 
     /// Does what older data leaves to a running node. To be called at least once a second.
     func tick() {
-        let overview = replica.overview.current
-        if coordinator.known(\.recall) != nil, overview.isInTouch, let committed = overview.clusterCommit,
-            coordinator.foldedIndex >= max(committed, overview.last)
-        {
-            ProcessEnd(directory: directory, logger: logger).convert(because: "the log does not end the recall")
-        }
         guard coordinator.known(\.isCurrent) else { return }
         dropUnconvertedEntries()
         if leadsWithCurrentState { respellLists() }

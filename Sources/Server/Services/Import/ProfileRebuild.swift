@@ -48,7 +48,6 @@ final class ProfileRebuild: @unchecked Sendable {
         replay = LedgerHistoryReplay(
             in: coordinator.storageForReplay(givesWay: false),
             sealer: coordinator.sealer, merchantNames: coordinator.blindIndex)
-        replay.versionForOlderPayments = state.clusterVersion
         replay.expect(state.privacy.erasures)
     }
 

@@ -36,7 +36,7 @@ struct Answers: Sendable {
     enum Kind: Int {
         case drawn
         case key
-        /// From version 0.4 on. Outcomes are as many as payments.
+        /// Outcomes are as many as payments.
         case keyOfOutcomes
     }
 
@@ -98,7 +98,7 @@ extension LedgerState {
 
     func kind(of answer: Answer, after command: Command?) -> Answers.Kind {
         if answer.request.fingerprint == nil { return .drawn }
-        if case .outcomes? = command, control.clusterVersion.isSupported { return .keyOfOutcomes }
+        if case .outcomes? = command, control.clusterVersion.separatesAnswersToOutcomes { return .keyOfOutcomes }
         // Only outcomes bring a number into an entry of payments.
         if case .transactions? = command { return .keyOfOutcomes }
         return .key

@@ -60,14 +60,14 @@ public struct ChangeKind: Sendable {
     public let name: String
     /// Of its log entries; less than 64, and none of `Command.Tag`.
     public let tag: UInt8
-    /// The first supported version whose nodes know it.
+    /// A cluster refuses the change until it has this version.
     public let since: ClusterVersion
     /// The kinds of the messages that carry it, without and with a `Precondition`, and its outcome.
     public let messages: (plain: UInt8, conditional: UInt8, reply: UInt8)
 
     /// The numbers of messages are given only where a released version has others than the usual ones.
     init(
-        _ name: String, tag: UInt8, since: ClusterVersion = .previous, plain: UInt8? = nil, conditional: UInt8? = nil,
+        _ name: String, tag: UInt8, since: ClusterVersion = .initial, plain: UInt8? = nil, conditional: UInt8? = nil,
         reply: UInt8? = nil
     ) {
         (self.name, self.tag, self.since) = (name, tag, since)

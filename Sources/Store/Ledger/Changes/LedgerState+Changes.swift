@@ -59,7 +59,6 @@ extension LedgerState {
 
     mutating func apply(_ change: some Change, resulting changed: ControlState) {
         control = changed
-        records.version = control.clusterVersion
         change.apply(to: &profiles)
         adoptCounters()
     }

@@ -11,14 +11,14 @@ public struct VersionChange: Change {
 
     /// Every node computes the profiles and the index again at this entry: see the module `Conversion`.
     public private(set) var isConversion = false
-    /// The id for a cluster that has no timeline yet. Entries of unsupported versions have neither of these two.
+    /// The id for a cluster that has no timeline yet. Nil unless the version `hasTimeline`.
     private let timeline: TimelineID?
     private let remembered: RememberedProfiles?
 
     /// - Parameter timeline: must be random outside of tests.
     public init(to version: ClusterVersion, timeline: TimelineID = TimelineID(rawValue: 1)) {
         self.version = version
-        self.timeline = version.isSupported ? timeline : nil
+        self.timeline = version.hasTimeline ? timeline : nil
         remembered = nil
     }
 
@@ -37,16 +37,8 @@ public struct VersionChange: Change {
         if let timeline, state.timeline == nil {
             state.timeline = Timeline(id: timeline, isUpgraded: before != .initial)
         }
-        if !before.isSupported, version.isSupported {
-            state.remembered = remembered
-            if state.transactionCount > 0 {
-                state.recall = Recall(payments: state.transactionCount, lastPurge: state.purges.due)
-            }
-        }
-        if isConversion {
-            state.recall = nil
-            state.forgetUncountedHits()
-        }
+        if !before.hasTimeline { state.remembered = remembered }
+        if isConversion { state.forgetUncountedHits() }
         state.clusterVersion = version
         if state.activity == nil { state.activity = Activity(startMicroseconds: entry.timeMicroseconds) }
         let isNew = before == .initial && state.transactionCount == 0
@@ -62,8 +54,8 @@ public struct VersionChange: Change {
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
         version = try ClusterVersion(from: &reader)
-        timeline = version >= .v0_4 ? try TimelineID(from: &reader) : nil
-        remembered = version >= .v0_4 ? try RememberedProfiles?(from: &reader) : nil
+        timeline = version.hasTimeline ? try TimelineID(from: &reader) : nil
+        remembered = version.hasTimeline ? try RememberedProfiles?(from: &reader) : nil
         if version >= .v0_5 { isConversion = try reader.next() }
     }
 }

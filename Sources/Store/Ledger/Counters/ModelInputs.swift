@@ -5,14 +5,15 @@ public import Detection
 ///
 /// The state counts for the rules extended by these inputs, so no change of the rules takes one from
 /// a model. This follows from the registry's content alone and is in no checkpoint. A model of format 2 has only the
-/// identities of its counters; their definitions come from the stored versions of the rules.
+/// identities of its counters; their definitions come from the stored versions of the rules, or from `InheritedCounter`s.
 public struct ModelInputs: Sendable {
     /// All that the rest depends on.
     fileprivate struct Basis: Equatable {
         let rules: UInt64
-        /// The standard rules depend on it.
+        /// An upgrade may convert the rules and keep their number.
         let version: ClusterVersion
         let models: [ModelID]
+        let inheritedCounters: [InheritedCounter]
     }
 
     fileprivate var basis: Basis?
@@ -29,12 +30,8 @@ public struct ModelInputs: Sendable {
     /// The limit that a model with these inputs exceeds; nil if there is none.
     static func excess(of inputs: [OwnInput]) -> String? {
         let counters = inputs.count { $0.counter != nil || !$0.isDefined }
-        if counters > OwnInput.maximumCounters {
-            return "the model reads \(counters) counters, at most \(OwnInput.maximumCounters)"
-        }
-        let cells = inputs.compactMap(\.counter).reduce(0) { $0 + $1.shape.capacity }
-        guard cells > OwnInput.maximumCells else { return nil }
-        return "the capacities of the model's counters are \(cells), at most \(OwnInput.maximumCells)"
+        guard counters > OwnInput.maximumCounters else { return nil }
+        return "the model reads \(counters) counters, at most \(OwnInput.maximumCounters)"
     }
 }
 
@@ -51,7 +48,8 @@ extension DetectionRegistry {
     public func missingInputs(with candidate: RuleProgram) -> [(model: ModelID, names: [String])] {
         var after = self
         _ = after.apply(
-            .putRules(text: candidate.text, comment: "", restores: nil, expecting: nil), author: "", timeMicroseconds: 0
+            .putRules(text: candidate.text(toStoreIn: version), comment: "", restores: nil, expecting: nil), author: "",
+            timeMicroseconds: 0
         )
         return after.modelInputs.byModel.compactMap { model, inputs in
             let missing = inputs.filter { after.programWithInputs.input(matching: $0) == nil }
@@ -62,7 +60,8 @@ extension DetectionRegistry {
     /// Follows every change. Costs next to nothing unless the rules or the models in use have changed.
     mutating func updateModelInputs() {
         let models = [activeModel, shadowModel].compactMap(\.self)
-        let basis = ModelInputs.Basis(rules: activeRules, version: version, models: models)
+        let basis = ModelInputs.Basis(
+            rules: activeRules, version: version, models: models, inheritedCounters: inheritedCounters)
         guard basis != modelInputs.basis else { return }
         var updated = ModelInputs()
         updated.basis = basis
@@ -76,10 +75,11 @@ extension DetectionRegistry {
         modelInputs = updated
     }
 
-    private func withDefinitions(_ inputs: [OwnInput]) -> [OwnInput] {
+    func withDefinitions(_ inputs: [OwnInput]) -> [OwnInput] {
         var inputs = inputs
-        for stored in rules.reversed() where !inputs.allSatisfy(\.isDefined) {
-            guard let program = try? RuleProgram(yaml: stored.text) else { continue }
+        let texts = rules.reversed().map(\.text) + inheritedCounters.map(\.text)
+        for text in texts where !inputs.allSatisfy(\.isDefined) {
+            guard let program = try? RuleProgram(yaml: text, source: ruleSource) else { continue }
             inputs = inputs.map { $0.isDefined ? $0 : program.input(matching: $0) ?? $0 }
         }
         return inputs

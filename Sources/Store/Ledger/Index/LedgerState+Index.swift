@@ -17,8 +17,8 @@ struct IndexedPayment {
         }
     }
 
-    func entry(deletions: UInt64, in version: ClusterVersion) -> IndexEntry {
-        let userKey = version >= .v0_5 ? IndexEntry.Payment.shortKey(ofUser: userKey) : userKey
+    func entry(deletions: UInt64) -> IndexEntry {
+        let userKey = IndexEntry.Payment.shortKey(ofUser: userKey)
         let day = IndexEntry.Payment.day(of: occurredAtMicroseconds)
         return IndexEntry(
             content: fingerprint, lifetime: .payment(.init(userKey: userKey, day: day, deletions: deletions)))
@@ -78,12 +78,12 @@ extension LedgerState {
     mutating func insertID(of payment: IndexedPayment) {
         control.transactionCount += 1
         records[entry: RecordKey(payment.id)] = payment.entry(
-            deletions: control.privacy.deletions, in: control.clusterVersion)
+            deletions: control.privacy.deletions)
     }
 
     mutating func insertReferences(of payment: IndexedPayment) {
         for reference in payment.references {
-            var entry = payment.entry(deletions: control.privacy.deletions, in: control.clusterVersion)
+            var entry = payment.entry(deletions: control.privacy.deletions)
             entry.payments = (payment.id, 1)
             records[entry: RecordKey(reference)] = entry
         }

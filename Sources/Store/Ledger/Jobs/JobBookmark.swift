@@ -1,12 +1,12 @@
 public import Basics
 
-/// Says how far one of the leader's passes has come, so that the next leader does not begin it again. From version 0.5 on.
+/// Says how far one of the leader's passes has come, so that the next leader does not begin it again.
 ///
 /// Most jobs need no bookmark, because each of their steps is an entry that moves a position in the state. These two
 /// mostly search, and may find nothing to propose for hours. A bookmark that is old or late does no harm: the job then
 /// repeats work, or leaves rows to its next pass.
 public enum JobBookmark: Change {
-    public static let kind = ChangeKind("bookmarks of jobs", tag: 30, since: .v0_5)
+    public static let kind = ChangeKind("bookmarks of jobs", tag: 30)
 
     /// Nil between two passes, as in the next case.
     case retention(RetentionPosition?)
@@ -15,7 +15,6 @@ public enum JobBookmark: Change {
     public func resealed(by resealer: Resealer) -> Self { self }
 
     public func apply(to state: inout ControlState, _ entry: ChangeEntry) -> ChangeEffect {
-        guard state.clusterVersion >= Self.kind.since else { return .refused }
         guard !state.bookmarks.contains(self) else { return .unchanged }
         switch self {
         case .retention(let position): state.bookmarks.retention = position

@@ -135,7 +135,7 @@ public struct ResealStep: Sendable, Equatable {
 
     func next(in version: ClusterVersion) -> Place? {
         guard last == .max else { return Place(table: first.table, row: last + 1) }
-        if first.table == .changes, !version.isSupported { return nil }
+        if first.table == .changes, !version.hasAmendments { return nil }
         return Table(rawValue: first.table.rawValue + 1).map { Place(table: $0, row: 0) }
     }
 }

@@ -5,9 +5,9 @@ import OrderedCollections
 extension DetectionRegistry {
     var valueCount: Int { lists.values.reduce(0) { $0 + $1.values.count } }
 
-    /// Nil if the list can take no entry. From version 0.5 on, the first entry creates a list that the rules declare.
+    /// Nil if the list can take no entry. The first entry creates a list that the rules declare.
     package func kind(ofList name: String) -> ListKind? {
-        lists[name]?.kind ?? (version >= .v0_5 ? program.lists[name] : nil)
+        lists[name]?.kind ?? (version.createsDeclaredLists ? program.lists[name] : nil)
     }
 
     mutating func putList(

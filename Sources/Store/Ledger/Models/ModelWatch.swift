@@ -48,7 +48,7 @@ package struct ModelWatches: Sendable, Equatable {
 
     /// Follows a change of the registry.
     mutating func keep(_ registry: DetectionRegistry, _ reports: ModelReports, at time: Int64) {
-        guard registry.version.isSupported else { return }
+        guard registry.version.watchesModels else { return }
         all = registry.models.map { model in
             guard var watch = self[model.id] else {
                 // Payments that it scored before an upgrade, or before it was deleted, have no prediction here. Their

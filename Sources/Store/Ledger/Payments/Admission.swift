@@ -148,7 +148,7 @@ struct Admission {
             nextOffset: origins[0].range.nextOffset, accepted: positions.count,
             duplicates: fates.count - positions.count - reused,
             deadLetters: origins.reduce(0) { $0 + $1.deadLetters.count })
-        if state.clusterVersion >= .v0_5 { receipt.erased = fates.count { $0 == .erased } }
+        receipt.erased = fates.count { $0 == .erased }
         let reports = try admitReports(
             of: group, at: position, from: positions.lowerBound, fates.lazy.map { $0 == .new }, state)
         return .streamed(group, origins, receipt, reports, positions: positions)

@@ -143,15 +143,13 @@ public final class Judge {
         while let position = fired.popFirst() { hitCounts[position] += 1 }
     }
 
-    /// Why the change can't be made by this program, whatever the registry holds, or by the cluster's version.
+    /// Why this program can't make the change, whatever the registry holds.
     static func refusal(of change: RegistryChange, in version: ClusterVersion) -> RegistryRefusal? {
         switch change {
         case .putRules(let text, _, _, _):
             do throws(RuleError) {
-                guard try RuleProgram(yaml: text).isKnown(in: max(version, .previous)) else {
-                    return .upgradeUnfinished(
-                        what: "a rule with a feature or a channel of version \(ClusterVersion.latest)")
-                }
+                // Until the stored texts are converted, a roll back or a node of the previous release may bring one of them.
+                _ = try RuleProgram(yaml: text, source: version < .v0_6 ? .stored(in: version) : .new)
             } catch {
                 return .unusable(reason: "\(error)")
             }
@@ -162,14 +160,9 @@ public final class Judge {
                     return .unusable(reason: "the artifact is that of model \(model.header.id)")
                 }
                 if let excess = ModelInputs.excess(of: model.ownInputs) { return .unusable(reason: excess) }
-                if model.features > Feature.count(in: version) {
-                    let what = model.isImported ? "a model of LightGBM" : "a model that this version has trained"
-                    return .upgradeUnfinished(what: what)
-                }
             } catch {
                 return .unusable(reason: "\(error)")
             }
-        case .addToList(Allowances.list, _, _) where version < .v0_5: return .upgradeUnfinished(what: "an allowance")
         default: break
         }
         return nil

@@ -81,7 +81,7 @@ extension PrivacyChange: Change {
         case .setRetention(let policy): state.privacy.retention = policy
         case .expire(let expiry):
             state.privacy.deletions += 1
-            guard state.clusterVersion.isSupported else { break }
+            guard state.clusterVersion.recordsExpiries else { break }
             let cutoff = expiry.policy.cutoff(for: nil, at: time)
             state.privacy.expiredBeforeMicroseconds = max(state.privacy.expiredBeforeMicroseconds ?? .min, cutoff)
         case .hold(let keys, let sealedUser, let reason):
@@ -97,7 +97,7 @@ extension PrivacyChange: Change {
             state.privacy.removeHolds(of: keys)
             state.privacy.deletions += 1
             state.purges.due += 1
-            if state.clusterVersion.isSupported { state.privacy.unsweptCount += 1 }
+            if state.clusterVersion.sweepsErasures { state.privacy.unsweptCount += 1 }
             let erasure = Erasure(
                 number: state.privacy.erasureCount + 1, request: request, userKeys: keys, payments: payments,
                 purge: state.purges.due, author: author, timeMicroseconds: time)
@@ -157,13 +157,5 @@ extension ByteReader {
         let keys = try readArray(of: UInt64.self, atMost: 16)
         guard !keys.isEmpty else { throw MalformedBytes(offset: offset, reason: "a user without a key") }
         return keys
-    }
-}
-
-extension LedgerState {
-    /// For a restore to an entry of version 0.4, whose erasures keep a payee's profile. Only a node without other members
-    /// may change its state beside the log.
-    package mutating func erasePayees(_ keys: [UInt64]) {
-        for key in keys { profiles.erase(payee: key) }
     }
 }

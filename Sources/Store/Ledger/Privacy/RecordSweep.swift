@@ -85,7 +85,7 @@ public struct RecordSweep: Change {
         records[entry: key] = isErased && key.kind == .id ? entry : nil
         guard isErased else { return }
         // A customer's ids and references are in many shards, which a backup would all have to write again.
-        if records.version < .v0_5 || !payment.hasShortKey {
+        if !payment.hasShortKey {
             records.noteErasure(of: key)
         } else if key.kind == .key {
             records.eraseReference(key)

@@ -35,7 +35,9 @@ extension DetectionRegistry {
         case .deleteList(let name):
             guard !Self.isReserved(list: name), lists[name] != nil else { return nil }
             // The rules may no longer name a list that a model reads, so it would seem unused.
-            if version.isSupported, let id = modelInputs.model(reading: name) { throw .listInUse(name: name, by: id) }
+            if version.protectsListsOfModels, let id = modelInputs.model(reading: name) {
+                throw .listInUse(name: name, by: id)
+            }
             lists.removeValue(forKey: name)
             _ = try? valueLists.apply(.delete(name: name))
             return mark.revision
@@ -70,11 +72,11 @@ extension DetectionRegistry {
         case .undoImport: return mark.revision
         case .changePlaceholders(let change): return try changePlaceholders(change) ? mark.revision : nil
         case .upgrade(let new, let isNew):
-            if new.isSupported, isNew || version == .initial && mark.author == VersionChange.founder {
+            if new.hasTimeline, isNew || version == .initial && mark.author == VersionChange.founder {
                 placeholders = .standard
                 alertRanking = .standard
             }
-            version = new
+            upgrade(to: new)
             if isNew, alertLimitMark == nil { alertLimit = .standard }
             return mark.revision
         }

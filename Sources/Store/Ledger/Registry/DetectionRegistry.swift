@@ -23,12 +23,13 @@ public struct DetectionRegistry: Sendable, Equatable {
     public internal(set) var revision: UInt64 = 0
     /// Oldest first; the last one is active. Empty: the rules that the program ships are, as version 0.
     public internal(set) var rules: [RuleVersion] = []
-    /// The cluster's.
-    public internal(set) var version = ClusterVersion.initial {
-        didSet { updateModelInputs() }
-    }
+    /// The cluster's version, which says how the stored rules are read.
+    public internal(set) var version = ClusterVersion.initial
     /// The active rules, if there are own ones. Only a program of another version can have stored some that don't compile.
     var compiled: Result<RuleProgram, RuleError>?
+    var inheritedCounters: [InheritedCounter] = [] {
+        didSet { updateModelInputs() }
+    }
     /// By name, in the order in which they came.
     var lists: OrderedDictionary<String, ValueList> = [:]
     /// In the order in which they came.
@@ -148,6 +149,7 @@ public struct DetectionRegistry: Sendable, Equatable {
         (one.revision, one.rules, one.lists, one.models) == (other.revision, other.rules, other.lists, other.models)
             && (one.activeModel, one.shadowModel, one.activations, one.alertLimit, one.alertLimitMark)
                 == (other.activeModel, other.shadowModel, other.activations, other.alertLimit, other.alertLimitMark)
+            && one.inheritedCounters == other.inheritedCounters
             && one.observing == other.observing && one.alertRanking == other.alertRanking
             && (one.rates, one.ratesMark, one.placeholders) == (other.rates, other.ratesMark, other.placeholders)
     }
@@ -198,7 +200,8 @@ extension DetectionRegistry {
         writer.put(models, activeModel, shadowModel, activations)
     }
 
-    init(from reader: inout ByteReader) throws(MalformedBytes) {
+    init(from reader: inout ByteReader, version: ClusterVersion) throws(MalformedBytes) {
+        self.version = version
         revision = try reader.read()
         rules = try reader.readArray(atMost: Self.rulesKept)
         let count = try reader.readCount(elementsOfAtLeast: 16)

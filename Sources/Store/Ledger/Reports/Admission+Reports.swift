@@ -24,7 +24,7 @@ extension Admission {
         of group: ProposedGroup, at position: Int, from first: Int, _ areNew: some Sequence<Bool>, _ state: LedgerState
     ) throws(LedgerError) -> AdmittedReports {
         var admitted = AdmittedReports()
-        guard !group.reports.isEmpty, state.clusterVersion >= .v0_5 else { return admitted }
+        guard !group.reports.isEmpty else { return admitted }
         for index in positions.count..<records.count { positions[records[index].id] = index }
         let places = areNew.reduce(into: [first]) { $0.append($0[$0.count - 1] + ($1 ? 1 : 0)) }
         var news: [OpenedReport] = []
@@ -94,7 +94,7 @@ extension LedgerState {
     /// The stored payments that the groups' reports name. `propose` must know them.
     package mutating func storedPayments(reportedIn groups: [ProposedGroup]) -> [TransactionID] {
         let reports = groups.flatMap(\.reports)
-        guard !reports.isEmpty, control.clusterVersion >= .v0_5 else { return [] }
+        guard !reports.isEmpty else { return [] }
         prefetchPayments(of: groups)
         var keys: [RecordKey] = []
         for report in reports {

@@ -2,10 +2,15 @@ public import Detection
 
 extension DetectionRegistry {
     /// The active rules; the standard ones if this program can't compile them.
-    public var program: RuleProgram { (try? compiled?.get()) ?? .standard(in: version) }
+    public var program: RuleProgram { (try? compiled?.get()) ?? .standard }
+
+    /// How the texts of `rules` are read.
+    public var ruleSource: RuleSource { .stored(in: version) }
 
     mutating func compileRules() {
-        if let text = activeRulesText { compiled = Result { () throws(RuleError) in try RuleProgram(yaml: text) } }
+        guard let text = activeRulesText else { return }
+        let source = ruleSource
+        compiled = Result { () throws(RuleError) in try RuleProgram(yaml: text, source: source) }
     }
 
     mutating func putRules(

@@ -19,8 +19,6 @@ public struct ControlState: Sendable, Equatable {
     /// Nil until the cluster is founded.
     public internal(set) var timeline: Timeline?
     var remembered: RememberedProfiles?
-    /// Nil unless the log has a recall that has not ended yet.
-    public internal(set) var recall: Recall?
     /// Nil unless one is under way.
     public internal(set) var importUndo: ImportUndo?
     public internal(set) var bookmarks = JobBookmarks()
@@ -82,15 +80,18 @@ public struct ControlState: Sendable, Equatable {
             Part(\.registry.ownRates), Part(\.registry.ratesMark),
             Part(\.registry.alertRanking), Part(\.budgets.active.ranking),
             Part(\.budgets.shadow.ranking), Part(\.watches.all),
-            Part(\.privacy.unsweptCount), Part(\.recall), Part(\.shards),
+            Part(\.privacy.unsweptCount),
+            Part({ _, writer in RecallStep.encodeEndedRecall(into: &writer) }) { try RecallStep.skipRecall(in: &$1) },
+            Part(\.shards),
             Part({ $0.streams.encodeWaiting(into: &$1) }) { try $0.streams.decodeWaiting(from: &$1) },
             Part(\.importUndo), Part(\.remembered), Part(\.privacy.expiredBeforeMicroseconds),
             Part(\.bookmarks, since: .v0_5),
+            Part(\.registry.inheritedCounters, since: .v0_6),
         ]
     }
 
     /// Whether a leader can go on from this state. If not, the cluster must be founded or converted first.
-    public var isCurrent: Bool { clusterVersion.isSupported && recall == nil }
+    public var isCurrent: Bool { clusterVersion.isSupported }
 
     /// The last purge that nodes can make. That of an erasure waits until the records are swept.
     public var possiblePurge: UInt64 {
@@ -114,10 +115,13 @@ extension ControlState.Part {
         _ encode: @escaping (ControlState, inout ByteWriter) -> Void,
         _ decode: @escaping (inout ControlState, inout ByteReader) throws -> Void
     ) {
-        self.init(since: .previous, encode: encode, decode: decode)
+        self.init(since: LedgerState.firstVersionWithHead, encode: encode, decode: decode)
     }
 
-    fileprivate init(_ path: WritableKeyPath<ControlState, some ByteCodable>, since: ClusterVersion = .previous) {
+    fileprivate init(
+        _ path: WritableKeyPath<ControlState, some ByteCodable>,
+        since: ClusterVersion = LedgerState.firstVersionWithHead
+    ) {
         self.init(
             since: since, encode: { $0[keyPath: path].encode(into: &$1) }, decode: { $0[keyPath: path] = try $1.next() }
         )

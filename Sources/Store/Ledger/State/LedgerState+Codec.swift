@@ -47,7 +47,12 @@ extension LedgerState {
     /// The format still has room for the retired maps of ids and keys.
     private static let retiredStampBytes = 48
 
-    private static func format(of version: ClusterVersion) -> Int { max(version, .previous).version(of: .state) }
+    /// The first version whose checkpoints have a head. A cluster that is not founded yet writes that format too.
+    static let firstVersionWithHead = ClusterVersion.v0_4
+
+    private static func format(of version: ClusterVersion) -> Int {
+        max(version, firstVersionWithHead).version(of: .state)
+    }
 
     /// SHA-256 of the head.
     public func digest() -> SHA256Digest { SHA256Digest(of: encodeHead()) }
@@ -82,7 +87,7 @@ extension LedgerState {
 
         fileprivate init(from reader: inout ByteReader, configuration: LedgerConfiguration) throws(MalformedBytes) {
             let format = Int(try reader.read(UInt8.self))
-            guard format >= LedgerState.format(of: .previous) else {
+            guard format >= LedgerState.format(of: firstVersionWithHead) else {
                 throw MalformedBytes(offset: 0, reason: "version \(format) needs the conversion")
             }
             let version = try ClusterVersion(from: &reader)
@@ -98,7 +103,6 @@ extension LedgerState {
             var whole = state
             whole.records = records
             whole.records.clock = timeMicroseconds
-            whole.records.version = state.clusterVersion
             guard whole.records.adopt(summaries) else {
                 throw InvalidLedgerState(reason: "its records are missing, or do not fit their digests")
             }
@@ -121,7 +125,7 @@ extension LedgerState {
 
     private mutating func decodeContent(from reader: inout ByteReader) throws(MalformedBytes) {
         try decodePosition(from: &reader)
-        // The maps of ids and keys have entries only during a `Recall`.
+        // The maps of ids and keys have entries only in a state that must be converted.
         _ = try reader.take(Self.retiredStampBytes)
         try reader.skipRetiredMap(keyBytes: 16, of: UInt64.self)
         try reader.skipRetiredMap(keyBytes: 16, of: KnownKey.self)
@@ -146,8 +150,7 @@ extension LedgerState {
 
     /// - Parameter parts: how many of `ControlState.parts` the format has.
     package mutating func decodeControl(parts: Int, from reader: inout ByteReader) throws(MalformedBytes) {
-        control.registry = try DetectionRegistry(from: &reader)
-        control.registry.version = control.clusterVersion
+        control.registry = try DetectionRegistry(from: &reader, version: control.clusterVersion)
         control.reports = try ModelReports(from: &reader)
         changes = try SettledChanges(from: &reader)
         control.streams = try StreamOffsets(from: &reader)

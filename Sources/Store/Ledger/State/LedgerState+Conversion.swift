@@ -17,7 +17,6 @@ extension LedgerState {
         precondition(isBeingConverted && control.isCurrent, "a conversion ends with its entry")
         isBeingConverted = false
         self.profiles = profiles
-        self.profiles.replayedVersion = nil
         records.clock = timeMicroseconds
         control.budgets = budgets
         // A restore from an earlier full backup would convert again, without the payments that were deleted since.
@@ -30,7 +29,7 @@ extension Command {
     /// Whether a state of this version can't apply it with today's computations.
     package func needsConversion(in version: ClusterVersion) -> Bool {
         if let change = change(as: VersionChange.self) { return change.isConversion || !change.version.isSupported }
-        // A cluster of version 0.4 may have changed its settings before its founding. Everything else follows a payment.
+        // A stored log may change settings before it founds the cluster. Everything else follows a payment.
         if case .transactions = self { return !version.isSupported }
         return false
     }

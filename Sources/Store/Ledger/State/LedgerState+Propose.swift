@@ -62,7 +62,6 @@ extension LedgerState {
         profiles.rollBack(to: undo.profiles)
         if pending.isEmpty { records.releaseSavepoints() }
         control = undo.control
-        records.version = control.clusterVersion
         timeMicroseconds = undo.timeMicroseconds
     }
 }

@@ -52,7 +52,6 @@ public struct LedgerState: Sendable {
         profiles = Profiles(in: storage)
         control.clusterVersion = version
         control.registry.version = version
-        records.version = version
         guard version.isSupported else { return }
         control.activity = Activity(startMicroseconds: 0)
         adoptCounters()

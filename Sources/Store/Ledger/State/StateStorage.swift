@@ -9,7 +9,7 @@ import DiskStore
 public struct StateStorage: Sendable {
     public let directory: String
     public let configuration: LedgerConfiguration
-    /// For records in memory and the store's own cache together.
+    /// For records in memory and the store's files in the page cache together.
     public var cacheBytes: Int
     /// See `RecordStorage`.
     public var onFailure: @Sendable (any Error) -> Void = { _ in }
@@ -25,18 +25,18 @@ public struct StateStorage: Sendable {
         StateStorage(directory: directory, configuration: configuration, cacheBytes: cacheBytes / 6)
     }
 
-    /// Only RocksDB has a cache. Otherwise this part is left to the page cache.
-    private var storeCacheBytes: Int { cacheBytes / 4 }
+    /// This part of `cacheBytes` is left to the page cache.
+    private var pageCacheBytes: Int { cacheBytes / 4 }
 
     package func makeRecordStorage(share: BackgroundShare = .unlimited) -> RecordStorage {
         let size = CacheSize(
-            bytes: cacheBytes - storeCacheBytes,
+            bytes: cacheBytes - pageCacheBytes,
             counts: [
                 .user: configuration.users, .merchant: configuration.merchants, .id: configuration.transactionIDs,
                 .key: configuration.idempotencyKeys,
             ])
-        return RecordStorage(cacheSize: size, share: share, onFailure: onFailure) { version in
-            try DiskStore.make(in: directory, version: version, cacheBytes: storeCacheBytes)
+        return RecordStorage(cacheSize: size, share: share, onFailure: onFailure) {
+            try DiskStore.make(in: directory)
         }
     }
 
@@ -50,7 +50,7 @@ public struct StateStorage: Sendable {
     /// A working copy of the records that were saved in this folder. None if there is no such folder.
     public func records(savedIn folder: String) throws -> Records {
         guard FileSystem.exists(folder) else { return Records(in: makeRecordStorage()) }
-        let store = try DiskStore.open(folder, in: directory, cacheBytes: storeCacheBytes)
+        let store = try DiskStore.open(folder, in: directory)
         return try Records(opening: store, in: makeRecordStorage())
     }
 }

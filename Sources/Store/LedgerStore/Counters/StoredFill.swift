@@ -6,14 +6,14 @@ import Raft
 /// A row of `counter_fills`: the stored payments that an entry has given to the state. A backtest reads them again.
 public enum StoredFill: Sendable, Equatable {
     case counters(FillStep)
-    /// A step of a `Recall`. A replay has never forgotten those customers, and skips it.
+    /// The row of a `RecallStep`. A replay has never forgotten those customers, and skips it.
     case profiles(RecallStretch)
 
     /// Nil if the change needs no row.
     init?(_ change: any Change) {
         if let fill = change as? CounterFill {
             self = .counters(fill.step)
-        } else if let step = change as? RecallStep, !step.customers.isEmpty, let userKeys = step.userKeys {
+        } else if let step = change as? RecallStep, let userKeys = step.userKeys {
             self = .profiles(RecallStretch(userKeys: userKeys, index: step.index))
         } else {
             return nil

@@ -52,7 +52,6 @@ extension TrialPayments {
     /// Profiles count the stored decisions, so that both sides meet the same customers.
     private func decisions(about events: [PaymentEvent], by registry: DetectionRegistry) -> [Decision] {
         var replay = HistoryReplay()
-        if registry.version.isSupported { replay.profiles.replayedVersion = registry.version }
         replay.profiles.counters.adopt(registry, hasHistory: false)
         let judge = Judge(cacheCapacity: 1)
         judge.adopt(registry)

@@ -24,7 +24,6 @@ package struct StateAssembly {
         self.head = head
         wanted = head.summaries
         records = start
-        records.version = head.state.clusterVersion
         // Nothing says when the copied records have changed, so the journal must start again.
         startMicroseconds = exchange(&records.clock, with: 0)
     }

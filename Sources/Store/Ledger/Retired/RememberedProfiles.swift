@@ -1,6 +1,6 @@
 public import Basics
 
-/// How many profiles a cluster has kept before version 0.4. Only that version's replays read it, from the state.
+/// Decodes two limits that the upgrade to version 0.4 has stored. Nothing reads them, but they are part of a state's digest.
 public struct RememberedProfiles: Sendable, Equatable {
     let users: Int
     let merchants: Int

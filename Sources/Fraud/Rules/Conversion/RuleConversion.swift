@@ -1,0 +1,96 @@
+import Basics
+import Events
+import Yams
+
+/// Rewrites a text that a cluster of version 0.5 has stored, so that it is a valid new text. Comments and layout stay.
+///
+/// | Stored | Converted |
+/// |---|---|
+/// | `version: 1` | `version: 2` |
+/// | A counter's `capacity` | Removed |
+/// | `500 * amounts.euro`, without a table of that name | `500 EUR` |
+/// | A counter of amounts without `in` | With `in: EUR` |
+/// | A counter of a product of two amounts | Of `amount`, with `in: EUR` |
+/// | A condition that compares such a product with one of these counters | It reads the counter as a bare number of euros |
+///
+/// Every node runs it at the entry that brings version 0.6, and so does every later replay of that entry. Its results are
+/// therefore part of the stored formats, and must never change.
+package struct RuleConversion {
+    /// The version of the cluster whose texts it reads.
+    private static let source = RuleSource.stored(in: .v0_5)
+
+    package private(set) var text: String
+    /// Nil if the stored text does not compile.
+    let stored: RuleProgram?
+
+    package init(_ storedText: String) {
+        text = storedText
+        stored = try? RuleProgram(yaml: storedText, source: Self.source)
+        guard let stored else { return }
+        replaceImpliedEuroTable(in: stored)
+        removeCapacities()
+        if stored.language == .first { leaveFirstLanguage(of: stored) }
+        // The rules must go on deciding. A stored text that names its language still compiles.
+        if (try? RuleProgram(yaml: text)) == nil { text = stored.text(toStoreIn: .v0_6) }
+    }
+
+    private mutating func edit(_ change: (YAMLText) -> String?) {
+        if let changed = (try? YAMLText(text)).flatMap(change) { text = changed }
+    }
+
+    private var document: RuleDocument? { try? RuleDocument(yaml: text, source: .stored(in: .v0_6)) }
+
+    private var counterNames: [String] { document?.counters.map(\.name) ?? [] }
+
+    private mutating func editCounter(_ name: String, _ change: (YAMLText, Node) -> String) {
+        edit { yaml in yaml.root["counters"]?[name].map { change(yaml, $0) } }
+    }
+
+    private mutating func removeCapacities() {
+        for name in counterNames {
+            editCounter(name) { yaml, counter in yaml.removing("capacity", from: counter) }
+        }
+    }
+
+    private mutating func replaceImpliedEuroTable(in stored: RuleProgram) {
+        guard stored.language == .current, document?.tables.contains(where: { $0.name == "euro" }) == false else {
+            return
+        }
+        // A factor before it becomes the amount, unless that number is itself a divisor.
+        text.replace(/([\/%]\s*|[A-Za-z_.])?(?:([0-9][0-9_.]*) *\* *)?amounts\.euro(?![A-Za-z0-9_])/) { match in
+            let (_, before, factor) = match.output
+            guard let factor else { return "\(before ?? "")1 EUR" }
+            return before.map { "\($0)\(factor) * 1 EUR" } ?? "\(factor) EUR"
+        }
+    }
+
+    private mutating func leaveFirstLanguage(of stored: RuleProgram) {
+        edit { yaml in yaml.root["version"].map { _ in yaml.setting("version", to: "2", in: yaml.root) } }
+        let withoutCurrency = counterNames.filter { name in
+            stored.counterNames[name].map { stored.counters[$0] }.map { $0.isMoney && $0.currency == nil } == true
+        }
+        for name in withoutCurrency { giveCurrency(to: name) }
+        readAsBareNumbers(withoutCurrency)
+    }
+
+    private mutating func giveCurrency(to name: String) {
+        editCounter(name) { yaml, counter in yaml.setting("in", to: "EUR", in: counter) }
+        guard let document, RuleCompiler(document).scope.counters[name] == nil else { return }
+        // Only a product of two amounts is left. Texts had it to convert by a table of rates, which `in` does.
+        editCounter(name) { yaml, counter in
+            yaml.setting(counter["sum"] == nil ? "last" : "sum", to: "amount", in: counter)
+        }
+    }
+
+    /// Only in the conditions that don't compile otherwise.
+    private mutating func readAsBareNumbers(_ counters: [String]) {
+        guard !counters.isEmpty, let document else { return }
+        let compiler = RuleCompiler(document)
+        for (index, rule) in document.rules.enumerated() where !compiler.faults(of: rule, in: document).isEmpty {
+            let condition = rule.when.text.replacing(/counters\.([A-Za-z0-9_]+)/) { match in
+                counters.contains(String(match.output.1)) ? "(\(match.output.0) / 1 EUR)" : String(match.output.0)
+            }
+            edit { yaml in yaml.root["rules"]?.sequence.map { yaml.setting("when", to: condition, in: $0[index]) } }
+        }
+    }
+}

@@ -1,0 +1,34 @@
+import Basics
+package import Ledger
+import Raft
+package import RaftLog
+
+/// What a conversion changes beside the format. A node logs it and keeps it in its history, and a restore reports it.
+extension Conversion {
+    private static let retentionNotice = """
+        retention has deleted payments that profiles and counters still remember. The conversion computes those from the \
+        stored payments, so it forgets the deleted ones. An upgrade through release 0.5.0 keeps them: see "The conversion" in \
+        the manual's "Upgrading"
+        """
+
+    /// For a state whose next entry converts it.
+    package static func notices(for state: LedgerState) -> [String] {
+        (state.hasExpiredPayments ? [retentionNotice] : []) + state.registry.changesByRuleConversion
+    }
+
+    /// The notice about retention, which a node can give while the way back is still open.
+    package static func earlyNotice(for start: LedgerState, before log: RaftLog) throws -> String? {
+        let expiry = try first(in: log, after: start.applied) { command in
+            if case .expire? = command.change(as: PrivacyChange.self) { true } else { false }
+        }
+        return start.hasExpiredPayments || expiry != nil ? retentionNotice : nil
+    }
+}
+
+extension LedgerState {
+    fileprivate var hasExpiredPayments: Bool {
+        // Before version 0.4 the state only counted deletions, and each was an erasure or an expiry.
+        guard control.clusterVersion >= .v0_4 else { return control.privacy.deletions > control.privacy.erasureCount }
+        return control.privacy.expiredBeforeMicroseconds != nil
+    }
+}
