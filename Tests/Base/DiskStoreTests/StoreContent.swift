@@ -11,9 +11,7 @@ extension TestDirectory {
     var working: String { "\(path)/stores/working" }
     var saved: String { "\(path)/saves/one" }
 
-    func store(version: ClusterVersion = .latest) throws -> any KeyValueStore {
-        try DiskStore.make(in: working, version: version)
-    }
+    func store() throws -> any KeyValueStore { try DiskStore.make(in: working) }
 
     func store(copying saved: String) throws -> any KeyValueStore { try DiskStore.open(saved, in: working) }
 

@@ -14,18 +14,17 @@ struct StoreErasureTests {
         return files.filter { file in forms.contains { file.value.range(of: $0) != nil } }.map(\.key)
     }
 
-    /// The removed keys are the first and the last of their files, so directories and manifests have them too.
-    @Test(arguments: [0, 1, 30], ["new", "reopened", "of 0.4", "upgraded"])
+    /// The removed keys are the first and the last of their files, so directories have them too.
+    @Test(arguments: [0, 1, 30], ["new", "reopened"])
     func noFileKeepsWhatWasRemoved(otherWrites: Int, kind: String) async throws {
         var random = SeededRandom(seed: 1)
         let removed = [0, UInt16.max].map { StoreKey(prefix: $0, high: random.next()) }
         let overwritten = StoreKey(prefix: 9)
         let secret = random.bytes(16)
         let secrets = [secret] + removed.map { withUnsafeBytes(of: $0.high, Array.init) }
-        var store = try directory.store(version: ["of 0.4", "upgraded"].contains(kind) ? .v0_4 : .latest)
+        var store = try directory.store()
         try store.set([removed[0]: secret, removed[1]: secret, overwritten: secret])
         for secret in secrets { #expect(try !holders(of: secret, among: directory.workingFiles()).isEmpty) }
-        if kind == "upgraded" { store.upgradeFormat() }
         for _ in 0..<otherWrites { try store.set(random.records(20)) }
         try store.set([removed[0]: [], removed[1]: [], overwritten: [1]])
         if kind == "reopened" {
@@ -43,18 +42,16 @@ struct StoreErasureTests {
         #expect(try store.view().content() == content)
     }
 
-    @Test(arguments: [ClusterVersion.v0_4, .latest])
-    func theRemovalOfAnAbsentKeyLeavesNoTrace(version: ClusterVersion) async throws {
-        let store = try directory.store(version: version)
+    @Test func theRemovalOfAnAbsentKeyLeavesNoTrace() async throws {
+        let store = try directory.store()
         try await store.compact(savingTo: directory.saved)
         try store.set([StoreKey(prefix: 1, high: 0x0102_0304_0506_0708): []])
         try await store.compact(savingTo: directory.saved)
         #expect(try holders(of: Array(1...8), among: directory.workingFiles()) == [])
     }
 
-    @Test(arguments: [ClusterVersion.v0_4, .latest])
-    func keysThatWereWrittenOnceSurviveCompactions(version: ClusterVersion) async throws {
-        let store = try directory.store(version: version)
+    @Test func keysThatWereWrittenOnceSurviveCompactions() async throws {
+        let store = try directory.store()
         for prefix: UInt16 in 1...30 {
             try store.set([StoreKey(prefix: prefix): [1]])
             try await store.compact(savingTo: directory.saved)
@@ -62,10 +59,9 @@ struct StoreErasureTests {
         #expect(try store.view().content().count == 30)
     }
 
-    @Test(arguments: [ClusterVersion.v0_4, .latest])
-    func aCompactionWaitsForAnEarlierContent(version: ClusterVersion) async throws {
+    @Test func aCompactionWaitsForAnEarlierContent() async throws {
         let key = StoreKey(prefix: 1)
-        let store = try directory.store(version: version)
+        let store = try directory.store()
         try store.set([key: [1]])
         var earlier: (any KeyValueView)? = store.view()
         try store.set([key: [2]])

@@ -33,21 +33,16 @@ struct StoreFaultTests {
         }
     }
 
-    @Test(
-        arguments: Damage.allCases,
-        [
-            (ClusterVersion.latest, ".sst"), (.latest, "FORMAT"), (.latest, "INVENTORY"), (.v0_4, ".sst"),
-            (.v0_4, "MANIFEST"), (.v0_4, "CURRENT"),
-        ])
-    func aDamagedSaveIsReported(damage: Damage, file: (version: ClusterVersion, name: String)) throws {
+    @Test(arguments: Damage.allCases, [".sst", "FORMAT", "INVENTORY"])
+    func aDamagedSaveIsReported(damage: Damage, file: String) throws {
         var random = SeededRandom(seed: 1)
         let content = random.records(200)
         do {
-            let store = try directory.store(version: file.version)
+            let store = try directory.store()
             try store.set(content)
             try store.save(to: directory.saved)
         }
-        try inflict(damage, onFileNamedLike: file.name, in: directory.saved)
+        try inflict(damage, onFileNamedLike: file, in: directory.saved)
         expectDamage { _ = try directory.store(copying: directory.saved).view().content() }
         expectDamage {
             _ = try directory.store(copying: directory.saved).view().content(of: content.keys.sorted()[...])

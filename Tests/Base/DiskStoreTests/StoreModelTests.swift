@@ -5,11 +5,11 @@ import TestSupport
 import Testing
 
 struct StoreModelTests {
-    /// A store of version 0.4 is upgraded at some moment. Only root gets a disk that fills.
-    @Test(arguments: seeds(6) as [UInt64], [ClusterVersion.v0_4, .latest])
-    func aStoreEqualsADictionary(seed: UInt64, version: ClusterVersion) throws {
-        var model = try StoreModel(seed: seed, version: version)
-        for _ in 0..<(version == .latest ? 150 : 60) { try model.step() }
+    /// Only root gets a disk that fills.
+    @Test(arguments: seeds(6) as [UInt64])
+    func aStoreEqualsADictionary(seed: UInt64) throws {
+        var model = try StoreModel(seed: seed)
+        for _ in 0..<150 { try model.step() }
         #expect(model.writes > 10)
     }
 }
@@ -27,7 +27,7 @@ private struct StoreModel {
     private var savedContent = StoreContent()
     private var oldViews: [(view: any KeyValueView, content: StoreContent)] = []
 
-    init(seed: UInt64, version: ClusterVersion) throws {
+    init(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
         let edges: [UInt64] = [0, 1, 256, 1 << 63, .max]
         let atEdges = [0, 1, 0x0FFF, 0x1000, UInt16.max].flatMap { prefix in
@@ -37,7 +37,7 @@ private struct StoreModel {
         self.random = random
         disk = try SmallDisk(mebibytes: 64)
         directory = try disk?.directory ?? TestDirectory()
-        store = try directory.store(version: version)
+        store = try directory.store()
         try store.save(to: directory.saved)
     }
 
@@ -48,7 +48,6 @@ private struct StoreModel {
         case 3: _ = try store.beginCompaction(givesWay: false)()
         case 4: try readDamagedCopy()
         case 5: try workOnFullDisk()
-        case 6: store.upgradeFormat()
         default: try write()
         }
         oldViews = oldViews.filter { _ in random.next(below: 4) > 0 } + [(store.view(), content)]

@@ -45,7 +45,7 @@ private struct Story {
     /// - Parameters:
     ///   - tokens: they are a part of the decisions, so the first telling makes them for all.
     ///   - delay: a fact comes up to so many payments late. With 0 an outcome comes with its payment.
-    func tell(_ tokens: inout [Token], delay: Int, seed: UInt64, in version: ClusterVersion = .latest) -> Profiles {
+    func tell(_ tokens: inout [Token], delay: Int, seed: UInt64) -> Profiles {
         enum Step { case payment, outcome, label }
         var random = SeededRandom(seed)
         var steps: [(turn: Double, step: Step, number: Int)] = []
@@ -57,7 +57,6 @@ private struct Story {
         }
         var profiles = Profiles()
         profiles.counters.adopt(Self.rules)
-        profiles.records.version = version
         var known = zip(bare, facts).map { PaymentFacts(delay == 0 ? $1.event : $0, $1.ruling) }
         for (_, step, number) in steps.sorted(by: { $0.turn < $1.turn }) {
             let now = known[number]
@@ -98,18 +97,18 @@ struct FactOrderTests {
         return counts.map { $0.isNaN ? -1 : $0 } + features.map(Double.init)
     }
 
-    @Test(arguments: UInt64(1)...12, [ClusterVersion.v0_4, .v0_5])
-    func `changes neither profiles nor counters`(seed: UInt64, version: ClusterVersion) {
+    @Test(arguments: UInt64(1)...12)
+    func `changes neither profiles nor counters`(seed: UInt64) {
         let story = Story(seed: seed)
         var tokens: [Token] = []
-        let prompt = story.tell(&tokens, delay: 0, seed: 0, in: version)
+        let prompt = story.tell(&tokens, delay: 0, seed: 0)
         for delay in [1, 8, 28] {
-            let late = story.tell(&tokens, delay: delay, seed: seed, in: version)
+            let late = story.tell(&tokens, delay: delay, seed: seed)
             for key in UInt64(1)...4 {
                 #expect(prompt[user: key] != nil && prompt[merchant: key] != nil)
                 #expect(late[user: key] == prompt[user: key], "customer \(key), delay \(delay)")
                 // Whether a decline is a newcomer's follows from the customer's attempts that are known when it comes.
-                guard version == .v0_4 || delay < 28 else { continue }
+                guard delay < 28 else { continue }
                 #expect(late[merchant: key] == prompt[merchant: key], "merchant \(key), delay \(delay)")
             }
             #expect(story.bare.suffix(40).allSatisfy { view(late, of: $0) == view(prompt, of: $0) }, "delay \(delay)")

@@ -76,14 +76,14 @@ private struct MirroredRecords {
 }
 
 @Suite struct RecordsTests {
-    private let storage = RecordStorage(cacheSize: CacheSize(bytes: 20_000)) { _ in MemoryKeyValueStore() }
+    private let storage = RecordStorage(cacheSize: CacheSize(bytes: 20_000)) { MemoryKeyValueStore() }
 
     @Test(arguments: seeds(3) as [UInt64], [1, 4_000, 1 << 20])
     func `equal a dictionary, wherever they are`(seed: UInt64, cacheBytes: Int) throws {
         var random = SeededRandom(seed)
         let failures = Mutex(SeededRandom(seed))
         let isFull: @Sendable () -> Bool = { failures.withLock { $0.below(3) == 0 } }
-        let storage = RecordStorage(cacheSize: CacheSize(bytes: cacheBytes)) { _ in MemoryKeyValueStore(isFull: isFull)
+        let storage = RecordStorage(cacheSize: CacheSize(bytes: cacheBytes)) { MemoryKeyValueStore(isFull: isFull)
         }
         var mirror = MirroredRecords(records: Records(in: storage))
         mirror.records.clock = newYear
@@ -128,7 +128,7 @@ private struct MirroredRecords {
     }
 
     @Test func `have room again after a write, also if all changes were undone`() throws {
-        var records = Records(in: RecordStorage(cacheSize: CacheSize(bytes: 1)) { _ in MemoryKeyValueStore() })
+        var records = Records(in: RecordStorage(cacheSize: CacheSize(bytes: 1)) { MemoryKeyValueStore() })
         let before = records.makeSavepoint()
         records[bytes: RecordKey(.id, 1)] = [1]
         records.rollBack(to: before)
@@ -218,25 +218,9 @@ private struct MirroredRecords {
         #expect(keys.map { both[1][bytes: $0] } == keys.map { $0.low < 50 ? [4] : $0.low < 100 ? [1] : [] })
     }
 
-    @Test(arguments: [ClusterVersion.previous, .latest])
-    func `get a store that the cluster's version can open`(version: ClusterVersion) throws {
-        let asked = Mutex<[ClusterVersion]>([])
-        let store = MemoryKeyValueStore()
-        var records = Records(
-            in: RecordStorage(cacheSize: CacheSize(bytes: 1)) { version in
-                asked.withLock { $0.append(version) }
-                return store
-            })
-        records.version = version
-        records[bytes: RecordKey(.id, 0)] = [1]
-        try records.flush()
-        #expect(asked.withLock { $0 } == [version])
-        #expect(store.isUpgraded.withLock { $0 } == (version == .latest))
-    }
-
     @Test func `are never written after a failed read`() throws {
         let store = MemoryKeyValueStore()
-        var records = Records(in: RecordStorage(cacheSize: CacheSize(bytes: 1)) { _ in store })
+        var records = Records(in: RecordStorage(cacheSize: CacheSize(bytes: 1)) { store })
         let key = RecordKey(.id, 0)
         records[bytes: key] = [1]
         try records.flush()

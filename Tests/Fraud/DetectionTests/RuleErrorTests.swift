@@ -101,7 +101,7 @@ import Testing
 
     @Test(arguments: [
         ("", 1, "there is nothing here; expected rules: and a list of rules"),
-        ("version: 1", 1, "the section rules: is missing"),
+        ("version: 2", 1, "the section rules: is missing"),
         ("version: 3\nrules: []", 1, "version must be 1 or 2 and is \"3\""),
         ("rules: []\nlist: {}", 2, "the rules has no \"list\"; did you mean lists?"),
         (

@@ -73,7 +73,7 @@ import Testing
     @Test func aSumOfAmountsTimesARateIsSaidToBeConvertedAgain() throws {
         let text = """
             fields: {rate: number}
-            counters: {spent: {by: user, sum: amount * fields.rate, within: 1d}}
+            counters: {spent: {by: user, sum: amount * fields.rate, in: EUR, within: 1d}}
             rules: [{id: much, when: counters.spent > 100, decision: review}]
             """
         #expect(try RuleProgram(yaml: text, warns: true).warnings.contains { $0.reason.contains("a second time") })
@@ -81,7 +81,7 @@ import Testing
 
     @Test func theStandardRulesHaveNoConditionThatIsNeverTrue() throws {
         let rules = try RuleProgram(yaml: RuleProgram.standardText, checksCodes: true)
-        #expect(rules.warnings.count == (rules.version == 1 ? 1 : 0))
+        #expect(rules.warnings.isEmpty)
     }
 
     @Test(arguments: seeds(3) as [UInt64])

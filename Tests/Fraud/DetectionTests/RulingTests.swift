@@ -12,7 +12,7 @@ struct RulingTests {
     /// - Parameter rules: each without its id and its braces.
     private func detector(_ rules: [String], version: Int = 2, model: DetectionModel? = nil) throws -> Detector {
         let list = rules.enumerated().map { "{id: r\($0), \($1)}" }.joined(separator: ", ")
-        let program = try RuleProgram(yaml: "version: \(version)\nrules: [\(list)]")
+        let program = try RuleProgram(yaml: "version: \(version)\nrules: [\(list)]", source: .stored(in: .v0_5))
         return Detector(model: model, rules: program, lists: ValueLists(), cacheCapacity: 10)
     }
 

@@ -101,19 +101,16 @@ struct SharedDetailTests {
         }
     }
 
-    @Test mutating func `spellings share their frauds, and keep those from before the upgrade`() {
+    @Test mutating func `spellings share their frauds`() {
         func order(_ user: UInt64, spelling: UInt64) -> PaymentEvent {
             var order = event(user: user, atSeconds: Int64(user)).with(email: spelling)
             order.mailboxKey = 50
             return order
         }
-        for (version, user) in [(ClusterVersion.v0_4, UInt64(1)), (.v0_5, 2)] {
-            profiles.records.version = version
-            profiles.fold(order(user, spelling: user))
-            profiles.fold(label(order(user, spelling: user), .fraud))
-            #expect(profiles[.emailFrauds, of: order(3, spelling: 3)] == Float(user - 1))
-            #expect(profiles[.emailFrauds, of: order(3, spelling: 1)] == 1)
-        }
+        profiles.fold(order(2, spelling: 2))
+        profiles.fold(label(order(2, spelling: 2), .fraud))
+        #expect(profiles[.emailFrauds, of: order(3, spelling: 3)] == 1)
+        #expect(profiles[.emailFrauds, of: order(3, spelling: 2)] == 1)
         #expect(profiles[.emailFrauds, of: event(user: 3, atSeconds: 3).with(email: 50)] == 1)
     }
 }

@@ -15,13 +15,6 @@ import Testing
         #expect(RuleProgram.standardText.contains("reason: the customer is on the list of blocked customers"))
     }
 
-    @Test func `take a further rule that was written for the table of version 0_3`() throws {
-        let more = try RuleProgram(
-            yaml: RuleProgram.standardText + "\n  - {id: own, when: amount > 500 * amounts.euro, points: 1}")
-        #expect(more.codes(context(event(amount: 9_000_00, currency: "SEK"))) == ["own"])
-        #expect(more.codes(context(event(amount: 900_00, currency: "SEK"))) == [])
-    }
-
     @Test(arguments: [#"ip == "127.0.0.1""#, #"fields.mail in ["a", "null"]"#])
     func `a comparison with a placeholder gets a warning`(condition: String) throws {
         let text = "version: 2\nfields: {mail: text}\nrules:\n  - {id: own, when: '\(condition)', points: 1}"

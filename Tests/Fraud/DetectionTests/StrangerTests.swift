@@ -11,11 +11,9 @@ struct StrangerTests {
         payments.map { profiles.take($0)[.networkStrangers] }.last!.rounded()
     }
 
-    @Test(arguments: [(ClusterVersion.v0_5, Float(1)), (.v0_4, 4)])
-    mutating func `a guest with one card and device is one`(version: ClusterVersion, expected: Float) {
-        profiles.records.version = version
+    @Test mutating func `a guest with one card and device is one`() {
         let orders = (1...4).map { event(user: 0, amount: 10_00 * $0, device: 7, atSeconds: $0).from(ip: 9) }
-        #expect(strangers(after: orders.map { $0.with(card: 3) }) == expected)
+        #expect(strangers(after: orders.map { $0.with(card: 3) }) == 1)
     }
 
     @Test mutating func `a guest with ever new cards is many`() {

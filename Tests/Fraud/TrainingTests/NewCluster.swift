@@ -15,9 +15,8 @@ struct NewCluster {
     /// For each payment so far.
     private var facts: [PaymentFacts] = []
 
-    init(_ model: DetectionModel, version: ClusterVersion = .latest) {
-        detector = Detector(model: model, rules: .standard(in: version), lists: ValueLists(), cacheCapacity: 1_000)
-        profiles.records.version = version
+    init(_ model: DetectionModel) {
+        detector = Detector(model: model, rules: .standard, lists: ValueLists(), cacheCapacity: 1_000)
     }
 
     /// The outcome follows the decision, and a blocked payment has none.

@@ -36,9 +36,9 @@ struct ShippedModelTests {
     }
 
     /// A cluster whose model is sure of every slight doubt.
-    private func harshCluster(_ version: ClusterVersion) throws -> NewCluster {
+    private func harshCluster() throws -> NewCluster {
         let thresholds = DecisionThresholds(review: 0.02, block: 0.05).with(doubtful: 0.01, clear: 0.02)
-        var cluster = NewCluster(try shippedModel.get().with(thresholds), version: version)
+        var cluster = NewCluster(try shippedModel.get().with(thresholds))
         for user in Int64(1)...300 {
             _ = cluster.decide(order(of: 1_000 + user, cents: 10_00 + 20 * user, at: 600 * user))
         }
@@ -52,26 +52,23 @@ struct ShippedModelTests {
             occurredAtMicroseconds: (1_767_225_600 + seconds) * 1_000_000)
     }
 
-    @Test(
-        "reviews for pace alone, and does not block",
-        arguments: [(ClusterVersion.v0_5, Decision.review), (.v0_4, .block)])
-    func pace(version: ClusterVersion, expected: Decision) throws {
-        var cluster = try harshCluster(version)
+    @Test("reviews for pace alone, and does not block")
+    func pace() throws {
+        var cluster = try harshCluster()
         let decisions = (0..<4).map { cluster.decide(order(of: 1, cents: 30_00, at: 200_000 + 150 * $0)).decision }
-        #expect(decisions.last == expected)
+        #expect(decisions.last == .review)
     }
 
-    @Test(
-        "lets an ordinary crowd compete for the budget", arguments: [(ClusterVersion.v0_5, 0...15), (.v0_4, 100...150)])
-    func crowd(version: ClusterVersion, expected: ClosedRange<Int>) throws {
-        var cluster = try harshCluster(version)
+    @Test("lets an ordinary crowd compete for the budget")
+    func crowd() throws {
+        var cluster = try harshCluster()
         let stopped = (Int64(1)...150).count { user in
             var ticket = order(of: user, cents: 35_00, at: 200_000 + 5 * user)
             ticket.ipKey = 7
             ticket.networkKey = 7
             return cluster.decide(ticket).decision != .approve
         }
-        #expect(expected ~= stopped)
+        #expect(stopped <= 15)
     }
 
     @Test(.enabled(if: runsEvaluations, "not with --quick"))

@@ -58,8 +58,8 @@ struct SuggestionTests {
     func layouts() throws {
         let (rule, old) = (SuggestedRule(when: "location == 'a: #b'"), "{id: a, when: is_night, points: 1}")
         let texts = [
-            RuleProgram.standardText, "rules: []", "{\"rules\":[\(old)],\"version\":1}", "\u{FEFF}rules: [] # é",
-            "rules:\n- \(old) # a\n\n# b\nversion: 1\n", "---\r\nrules:\r\n    -\r\n      \(old)\r\n...\r\n",
+            RuleProgram.standardText, "rules: []", "{\"rules\":[\(old)],\"version\":2}", "\u{FEFF}rules: [] # é",
+            "rules:\n- \(old) # a\n\n# b\nversion: 2\n", "---\r\nrules:\r\n    -\r\n      \(old)\r\n...\r\n",
             "rules: !!seq\n  - \(old)", "? rules\n: - \(old)",
             "rules:\n  - id: a\n    points: 1\n    when: |+\n      is_night\n\n",
         ]

@@ -20,7 +20,7 @@ import Testing
             Issue.record("it does not wait")
             return
         }
-        #expect(reason.contains("waits for node 3.") && reason.contains("stop all nodes") && reason.contains("0.4.0"))
+        #expect(reason.contains("waits for node 3.") && reason.contains("stop all nodes") && reason.contains("0.5.0"))
     }
 
     @Test func `it converts with all others, or takes the state of a majority`() {

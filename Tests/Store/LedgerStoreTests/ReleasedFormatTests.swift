@@ -19,15 +19,15 @@ import Testing
     /// The lines of formats.txt.
     private func inventory(of version: ClusterVersion) -> [String] {
         let formats = ClusterVersion.Format.allCases.filter { version > .v0_1 || $0 != .backup }
-        let kinds = ControlState.kinds.map { $0.kind }.filter { $0.since <= max(version, .previous) }
-        let features = Feature.allCases.prefix(Feature.count(in: version)).map(\.name)
+        let kinds = ControlState.kinds.map { $0.kind }.filter { $0.since <= version }
+        let features = Feature.allCases.map(\.name)
         let migrations = LedgerSchema.migrations.prefix(version.version(of: .schema))
         var lines = formats.map { "format \($0) \(version.version(of: $0))" }
         lines += kinds.map {
             "change \($0.tag) messages \([$0.messages.plain, $0.messages.conditional, $0.messages.reply])"
         }.sorted()
         lines.append("features \(features.count) \(digest(features.joined(separator: " ")))")
-        lines.append("standard rules \(digest(RuleProgram.standard(in: version).text))")
+        lines.append("standard rules \(digest(RuleProgram.standard.text))")
         lines += migrations.map { "migration \($0.version) \(digest($0.script + ($0.ahead ?? "")))" }
         return lines
     }

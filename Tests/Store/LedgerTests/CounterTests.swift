@@ -34,10 +34,10 @@ import Testing
         let minutes = [1, 10, 60, 1_440, 129_600][random.below(5)]
         let (window, slot) = (Int64(minutes) * 60_000_000, Int64(minutes) * 1_000_000)
         let definitions = [
-            "by: user", "by: [fields.card, user]", "by: user, sum: amount, where: amount > 3",
+            "by: user", "by: [fields.card, user]", "by: user, sum: amount, in: EUR, where: amount > 3",
             "by: user, distinct: fields.card", "by: user, distinct: fields.card, where: not known(outcome)",
-            "by: user, sum: amount, where: label == fraud", "by: user, where: outcome == declined",
-            "by: user, where: decision == block", "by: user, sum: amount, reset: outcome == authorised",
+            "by: user, sum: amount, in: EUR, where: label == fraud", "by: user, where: outcome == declined",
+            "by: user, where: decision == block", "by: user, sum: amount, in: EUR, reset: outcome == authorised",
             "by: user, since: first", "by: user, since: last", "by: user, last: amount",
         ]
         let counters = definitions.enumerated().map { "c\($0): {\($1), within: \(minutes)m}" }.joined(separator: ", ")
@@ -117,7 +117,7 @@ import Testing
         ])
     func trueNumbers(expression: String, story: String, value: String) throws {
         let counters =
-            "cards: {by: user, distinct: fields.card, within: 1h}, spent: {by: user, sum: amount, within: 1h}"
+            "cards: {by: user, distinct: fields.card, within: 1h}, spent: {by: user, sum: amount, in: EUR, within: 1h}"
         let shown = expression.hasPrefix("counters.") ? expression : expression + "|number"
         let business = try Business(Self.showing(shown, counters: counters))
         let reasons = try business.tell(story).reasons

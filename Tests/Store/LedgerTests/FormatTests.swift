@@ -86,8 +86,8 @@ import Testing
     @Test("The replicated state", arguments: [ClusterVersion.previous, .latest])
     func replicatedState(version: ClusterVersion) throws {
         let known: [ClusterVersion: String] = [
-            .v0_4: "8dded7728a94b7b7",
             .v0_5: "10706361b35e0c60",
+            .v0_6: "TODO1",
         ]
         let bytes = try state(version).encode()
         #expect(Int(bytes[0]) == version.version(of: .state))
@@ -98,8 +98,8 @@ import Testing
     func decisions(version: ClusterVersion) throws {
         var state = try state(version)
         let known: [ClusterVersion: String] = [
-            .v0_4: "2ba93ca11bbe3288",
             .v0_5: "2ba93ca11bbe3288",
+            .v0_6: "2ba93ca11bbe3288",
         ]
         var said: [UInt8] = []
         for (place, amount) in ["3.00", "700.00", "12000.00"].enumerated() {
@@ -186,8 +186,8 @@ import Testing
     @Test("Access, audit and privacy, in entries and in the state", arguments: [ClusterVersion.previous, .latest])
     func governed(version: ClusterVersion) throws {
         let known: [ClusterVersion: String] = [
-            .v0_4: "20d805793f44a39c",
             .v0_5: "ae902d11bb9ccb2c",
+            .v0_6: "TODO2",
         ]
         let (entries, state) = try governance(version)
         #expect(text(entries) == "15f65dbc3fcbc147")
@@ -218,7 +218,7 @@ import Testing
             .change(timeMicroseconds: 1, author: "", ChangeList([note])),
         ]
         #expect(try commands.map { try Command.decode($0.encode()) } == commands)
-        var state = try state(.v0_4)
+        var state = try state(.v0_5)
         state.beginRecovery(after: LogIndex(1 << 50), timeline: TimelineID(rawValue: 8))
         #expect(
             try LedgerState(decoding: state.encode()[...], configuration: state.configuration).control == state.control)
@@ -229,7 +229,7 @@ import Testing
     @Test(
         "Own data, counters and origins, in a body, in entries and in the state",
         arguments: [
-            (ClusterVersion.v0_4, "5dd97a3f9a031e9e"), (.v0_5, "ce16b0fb92774063"),
+            (ClusterVersion.v0_5, "ce16b0fb92774063"), (.v0_6, "ce16b0fb92774063"),
         ])
     func ownData(version: ClusterVersion, knownProfiles: String) throws {
         let business = try Business(
@@ -256,7 +256,7 @@ import Testing
 
     @Test("An import with a name, and its undo")
     func undoOfImport() throws {
-        var state = try state(.v0_4)
+        var state = try state(.v0_5)
         let request = RegistryChange.undoImport(name: "orders", through: 9, extent: "1 payment")
         _ = state.propose(request, author: "ada", nowMicroseconds: newYear)
         var deletion = try #require(ImportDeletion(after: state.control))

@@ -11,7 +11,7 @@ import Testing
         configuration: LedgerConfiguration(transactionIDs: 100, idempotencyKeys: 20, users: 20), version: .initial)
 
     init() throws {
-        _ = state.propose(VersionChange(to: .v0_4), author: "", nowMicroseconds: 0)
+        _ = state.propose(VersionChange(to: .latest), author: "", nowMicroseconds: 0)
         state.confirm(at: state.applied.next)
     }
 

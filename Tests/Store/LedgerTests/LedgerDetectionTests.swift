@@ -101,7 +101,6 @@ import Testing
         var log: [Command] = []
         var state = try begin(&log)
         let rules = """
-            version: 1
             lists: { blocked: user }
             rules:
               - { id: listed, when: user in list blocked, points: 0.5, reason: listed }

@@ -22,16 +22,16 @@ import Testing
     }
 
     /// With a checksum that fits.
-    private func editedArtifact(_ edit: (inout [UInt8]) throws -> Void) throws -> [UInt8] {
-        var bytes = try model().encode()
+    private func editedArtifact(of other: DetectionModel? = nil, _ edit: (inout [UInt8]) throws -> Void) throws -> [UInt8] {
+        var bytes = try (other ?? model()).encode()
         try edit(&bytes)
         bytes.replaceSubrange(8..<16, with: RuleNames.fingerprint(bytes[16...]).encoded)
         return bytes
     }
 
     /// Its counter is written as version 0.3 writes it.
-    private func artifactWithoutDefinition() throws -> [UInt8] {
-        try editedArtifact { bytes in
+    private func artifactWithoutDefinition(of model: DetectionModel? = nil) throws -> [UInt8] {
+        try editedArtifact(of: model) { bytes in
             let start = try #require(bytes.firstRange(of: "counters.uses".utf8)).upperBound + 8
             let end = try #require(bytes.firstRange(of: "rules: []".utf8)).upperBound
             bytes.replaceSubrange(start..<end, with: [0])
@@ -39,7 +39,7 @@ import Testing
     }
 
     @Test(arguments: [
-        "rules: []", rules.replacing("1d", with: "1d, capacity: 500"), rules.replacing("1d", with: "1m"),
+        "rules: []", rules.replacing("1d", with: "1m"),
         rules.replacing("card: id", with: "card: number"),
     ])
     func noEditOfTheRulesTakesACounter(edited: String) throws {
@@ -126,6 +126,20 @@ import Testing
         #expect(try RegistryOutcome(decoding: outcome.encoded) == .refused(.listInUse(name: "shops", by: id)))
         apply(.shadowModel(nil))
         #expect(apply(.deleteList(name: "shops")).effect == .changed)
+    }
+
+    @Test func anOldModelKeepsACounterThatTheUpgradeConverts() throws {
+        let rules = Self.rules.replacing("1d", with: "1d, capacity: 500")
+        let shop = try Business(rules, version: .v0_5)
+        let model = try ModelFixture.model(
+            rules: rules, source: .stored(in: .v0_5), blocking: "counters.uses", above: 2.5)
+        try shop.change(RegistryChange.activateModel(push(artifactWithoutDefinition(of: model), to: shop)))
+        try shop.tell("2x .card=a")
+        try shop.change(VersionChange(to: .v0_6))
+        shop.leader = try LedgerState(decoding: shop.leader.encode(), configuration: LedgerConfiguration())
+        #expect(shop.leader.registry.activeRulesText == Self.rules)
+        #expect(try shop.tell(".card=a").decision == .block)
+        #expect(shop.agrees)
     }
 
     @Test func anOldModelGetsItsCounterFromTheStoredRules() throws {

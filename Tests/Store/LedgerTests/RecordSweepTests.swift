@@ -80,20 +80,18 @@ import Testing
 
         try business.sweep()
         #expect(!hasMark() && business.leader.privacy.unswept.isEmpty)
-        // After an upgrade, the purge also waits for the recall of the index.
         #expect(business.leader.possiblePurge == business.leader.purges.due)
         #expect(try business.recordCounts(.user, .device, .key, .ip, .network, .defrauded) == [1, 1, 1, 0, 0, 0])
         #expect(business.agrees)
     }
 
-    @Test(arguments: [ClusterVersion.previous, .latest])
-    func `restarts few shards for an erased customer with many payments`(version: ClusterVersion) throws {
-        let business = try Business("rules: []", version: version)
+    @Test func `restarts few shards for an erased customer with many payments`() throws {
+        let business = try Business("rules: []")
         try business.tell("60x user_id=ada reference=r#")
         try business.erase("ada")
         try business.sweep()
         let restarted = business.follower.records.summaries.count { $0.erasures > 0 }
-        #expect(version == .latest ? restarted < 5 : restarted > 50)
+        #expect(restarted < 5)
         #expect(try business.recordCounts(.key) == [0] && business.agrees)
     }
 

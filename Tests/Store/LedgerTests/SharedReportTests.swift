@@ -72,9 +72,8 @@ import Testing
         }
     }
 
-    @Test(arguments: [(ClusterVersion.v0_5, [4, 5]), (.v0_4, [2, 3, 4, 5])] as [(ClusterVersion, [Int64])])
-    func `wait only if they are unknown or refused`(version: ClusterVersion, waiting: [Int64]) throws {
-        let business = try Business(version: version)
+    @Test func `wait only if they are unknown or refused`() throws {
+        let business = try Business()
         var transaction = business.ledger.transaction()
         let first = business.record(transaction)
         transaction.reference = "order-2"
@@ -88,6 +87,6 @@ import Testing
             ProposedReport(outcome(.authorised, of: nobody), after: 2),
         ]
         _ = try business.commit(business.ledger.take([stretch([first, second], reports)], &business.leader))
-        #expect(business.follower.streams.all.map(\.position.waiting) == [waiting] && business.agrees)
+        #expect(business.follower.streams.all.map(\.position.waiting) == [[4, 5]] && business.agrees)
     }
 }

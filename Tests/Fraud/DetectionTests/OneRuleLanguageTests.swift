@@ -3,9 +3,9 @@ import Detection
 import TestSupport
 import Testing
 
-@Suite struct RuleVersionTests {
+@Suite struct OneRuleLanguageTests {
     @Test(arguments: seeds(3) as [UInt64])
-    func inVersion2OnlyAnApprovalSilencesARule(seed: UInt64) throws {
+    func onlyAnApprovalSilencesARule(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
         for _ in 0..<200 {
             let rules = (0...random.below(5)).map { _ in
@@ -16,7 +16,7 @@ import Testing
                 return
                     "\n- {id: r\(index), when: \(condition), decision: \(rule.decision.name), priority: \(rule.priority)}"
             }
-            let outcome = try RuleProgram(yaml: "version: 2\nrules:" + lines.joined()).outcome(
+            let outcome = try RuleProgram(yaml: "rules:" + lines.joined()).outcome(
                 context(probability: 0.5))
             let approval = rules.filter { $0.decision == .approve }.map(\.priority).max()
             let counted = rules.filter { $0.priority > approval ?? .min }.map(\.decision)
@@ -27,10 +27,23 @@ import Testing
         }
     }
 
-    @Test func version1GetsWarningsWhereVersion2Refuses() throws {
-        let text = "rules: []\ncounters: {c: {by: user, sum: amount, within: 1d}}"
-        #expect(try RuleProgram(yaml: text, checksCodes: true).warnings.map(\.line) == [1, 2])
-        #expect(RuleProgram.faults(in: "version: 2\n" + text).map(\.line) == [3])
+    @Test(arguments: [
+        ("version: 1\nrules: []", "version 1 of the language is gone"),
+        ("version: 3\nrules: []", "version must be 2 or left out"),
+        ("rules: []\ncounters: {c: {by: user, sum: amount, within: 1d}}", "such as in: EUR"),
+        ("rules: []\ncounters: {c: {by: user, within: 1d, capacity: 500}}", "has no \"capacity\""),
+        ("rules: [{id: a, when: amount > 5 * amounts.euro, points: 1}]", "unknown name"),
+    ])
+    func aNewTextHasNoStoredForm(text: String, cause: String) {
+        let faults = RuleProgram.faults(in: text).map(\.reason)
+        #expect(faults.count == 1 && faults[0].contains(cause), "\(faults)")
+    }
+
+    @Test(arguments: ["# Ours.\nrules: []", "{\"rules\": []}", "\u{FEFF}---\r\n  rules: []\r\n", "version: 2\nrules: []"])
+    func aNewTextMeansTheSameInAClusterThatIsNotUpgraded(text: String) throws {
+        let program = try RuleProgram(yaml: text)
+        #expect(try RuleProgram(yaml: program.text(toStoreIn: .v0_5), source: .stored(in: .v0_5)).language == .current)
+        #expect(program.text(toStoreIn: .v0_6) == text)
     }
 
     @Test func everyCurrencyHasARate() {

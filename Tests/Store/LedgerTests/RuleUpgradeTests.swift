@@ -1,0 +1,50 @@
+import Basics
+import Detection
+import Ledger
+import LedgerFixture
+import Testing
+
+@Suite struct RuleUpgradeTests {
+    private static let rules = """
+        # No trade with them.
+        rules:
+          - {id: embargo, when: amount > 50, decision: block}
+          - {id: large, when: amount > 100, decision: review, priority: 10}
+        """
+
+    private func reopen(_ business: Business) throws {
+        business.leader = try LedgerState(decoding: business.leader.encode(), configuration: LedgerConfiguration())
+    }
+
+    @Test func aTextWithoutAVersionIsInTheOneLanguage() throws {
+        let business = try Business(Self.rules)
+        try reopen(business)
+        #expect(try business.tell("amount=900").decision == .block)
+        #expect(business.leader.registry.changesByRuleConversion.isEmpty)
+    }
+
+    @Test func storedRulesKeepTheirMeaningUntilTheFinish() throws {
+        let business = try Business(Self.rules, version: .v0_5)
+        try reopen(business)
+        #expect(try business.tell("amount=900").decision == .review)
+        let named = business.leader.registry.changesByRuleConversion.map { $0.split(separator: " ")[1] }
+        #expect(named == ["embargo", "large"])
+
+        try business.change(VersionChange(to: .v0_6))
+        #expect(try business.tell("amount=900").decision == .block)
+        #expect(business.leader.registry.changesByRuleConversion.isEmpty && business.agrees)
+    }
+
+    @Test func theFinishConvertsEveryStoredVersion() throws {
+        let business = try Business("version: 1\n" + Self.rules, version: .v0_5)
+        try business.put("rules: []\ncounters: {c: {by: ip, within: 1h, capacity: 100}}")
+        try business.change(VersionChange(to: .v0_6))
+        let stored = business.follower.registry.rules
+        #expect(stored.map(\.number) == [1, 2])
+        #expect(stored.map(\.text) == ["version: 2\n" + Self.rules, "rules: []\ncounters: {c: {by: ip, within: 1h}}"])
+    }
+
+    @Test func theLeaderRefusesTheFirstLanguageAfterTheFinish() throws {
+        #expect(try Business().put("version: 1\n" + Self.rules).effect == .refused)
+    }
+}
