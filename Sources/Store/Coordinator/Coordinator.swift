@@ -115,7 +115,7 @@ public final class Coordinator: Sendable {
     /// The version that all nodes keep to, as far as this one has folded the log.
     public var clusterVersion: ClusterVersion { sequencer.clusterVersion }
     /// False until this node has applied the entry that has founded the cluster.
-    public var isFounded: Bool { clusterVersion.isSupported }
+    public var isFounded: Bool { clusterVersion != .initial }
 
     /// The number of this node's requests that wait for the leader's answer.
     public var requestsWaiting: Int { forwarder.depth }

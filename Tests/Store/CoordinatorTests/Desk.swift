@@ -65,14 +65,14 @@ final class Desk: Consensus, LedgerDatabase {
 
     func sequencer(
         _ configuration: LedgerConfiguration = LedgerConfiguration(), bytesPerCheckpoint: Int = 64 << 20,
-        limits: Sequencer.Limits = Sequencer.Limits(), version: ClusterVersion = .latest
+        limits: Sequencer.Limits = Sequencer.Limits()
     ) -> Sequencer {
         var limits = limits
         limits.bytesPerCheckpoint = bytesPerCheckpoint
         let sequencer = Sequencer(
             consensus: self, database: self, sealer: sealer, blindIndex: blindIndex, checkpoints: checkpoints,
             fold: CommittedFold(
-                state: LedgerState(configuration: configuration, version: version), term: .zero, membership: .none),
+                state: LedgerState(configuration: configuration, version: .latest), term: .zero, membership: .none),
             limits: limits, logger: Logger(label: "test"),
             onFailure: { error in self.content.withLock { $0.failure = "\(error)" } })
         sequencer.start()

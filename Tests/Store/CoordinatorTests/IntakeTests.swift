@@ -71,13 +71,6 @@ import Testing
         #expect(records[0].userKey != records[1].userKey)
     }
 
-    @Test func `a channel that older nodes can't read is stored as other, with a warning`() throws {
-        let member = #""channel":"merchant_initiated""#
-        let early = try prepared(member, by: Intake(placeholders: .standard, version: .v0_4))
-        #expect(early.transaction.channel == "other" && early.warnings.map(\.field) == ["channel"])
-        #expect(try early.original == prepared(member).transaction)
-    }
-
     @Test func `the watch notices one device or private IP address, and forgets it`() throws {
         let watch = IntakeWatch()
         func kinds(after count: Int, _ members: String, isLive: Bool = true) throws -> [String] {

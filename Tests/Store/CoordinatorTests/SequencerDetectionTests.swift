@@ -119,20 +119,19 @@ import Testing
     }
 
     @Test func `an entry of a list is removed after its end, if need be by the next leader`() async throws {
-        let sequencer = desk.sequencer(version: .previous)
+        let sequencer = desk.sequencer()
         lead(sequencer, term: 1)
-        _ = try await commit(.change(author: "ada", VersionChange(to: .latest)), sequencer, number: 1)
         let list = RegistryChange.putList(
             name: "blocked_users", kind: .user, description: "",
             values: [ListedValue(key: 7, keys: [7], sealed: [1])], details: ListEntryDetails(until: 1_000_000))
-        _ = try await commit(.change(author: "ada", list), sequencer, number: 2)
-        try await desk.wait { $0.log.count == 4 }
+        _ = try await commit(.change(author: "ada", list), sequencer, number: 1)
+        try await desk.wait { $0.log.count == 3 }
         // The removal is lost with the leadership.
         sequencer.statusChanged(Status(role: .follower, term: Term(2), leader: nil, established: false))
         #expect(try await entries(sequencer) == 1)
         desk.content.withLock { _ = $0.log.removeLast() }
         lead(sequencer, term: 3)
-        try await desk.wait { $0.log.count == 5 }
+        try await desk.wait { $0.log.count == 4 }
         let last = try #require(desk.content.withLock { $0.log.last })
         guard case .change(_, "redoubt", let change as RegistryChange) = try Command.decode(last.payload) else {
             throw NoAnswer()

@@ -90,10 +90,11 @@ import struct Security.SealingKey
     @Test func `an entry that is too large is undone, and the proposals beside it are taken`() async throws {
         var limits = Sequencer.Limits()
         limits.encodedBytesPerEntry = 2_000
-        let sequencer = desk.sequencer(limits: limits, version: .previous)
+        let sequencer = desk.sequencer(limits: limits)
         defer { sequencer.stop() }
         lead(sequencer, term: 1)
-        sequencer.submit(.change(author: "", VersionChange(to: .latest)), reply: answers.reply(0))
+        // While this entry is pending, the next two proposals gather for one entry.
+        sequencer.submit(.verification(id: 1), reply: answers.reply(0))
         try await desk.wait { $0.log.count == 2 }
         sequencer.submit(.groups((1...50).map { desk.group($0) }), reply: answers.reply(1))
         sequencer.submit(.groups([desk.group(1)]), reply: answers.reply(2))
@@ -106,7 +107,9 @@ import struct Security.SealingKey
     }
 
     @Test func `what was sealed before a new key counts goes into the log under that key`() async throws {
-        let (sequencer, oldKey, late) = (desk.sequencer(version: .previous), desk.sealer.keyID, desk.group(2))
+        let sequencer = desk.sequencer()
+        let oldKey = desk.sealer.keyID
+        let late = desk.group(2)
         defer { sequencer.stop() }
         var ring = desk.sealer.ring
         let added = ring.addKey()
@@ -116,7 +119,7 @@ import struct Security.SealingKey
         let label = ProposedLabel(
             id: TransactionID(rawValue: 1), verdict: .fraud, source: "test", labelledAtMicroseconds: 0)
         let proposals: [Proposal] = [
-            .change(author: "", VersionChange(to: .latest)), .groups([desk.group(1)]),
+            .groups([desk.group(1)]),
             .change(author: "", KeyChange.activate(key, indexKey: ring.indexKeyID, earlierKeys: [oldKey])),
             .groups([late]), .labels([label]),
         ]

@@ -52,7 +52,7 @@ struct StateSaver {
         let seals = state.records.hasStorage
         guard state.pendingCount == 0 || !seals else { return false }
         let isUrgent = exchange(&isCheckpointWanted, with: false) || isUrgent
-        // A state that is not current lacks parts which the previous version would need after a way back.
+        // A cluster that is not founded yet gets no checkpoint.
         if state.control.isCurrent,
             schedule.isDue(at: state.applied, newestBytes: writer.newestBytes, isUrgent: isUrgent)
         {

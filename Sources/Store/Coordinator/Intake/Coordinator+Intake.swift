@@ -13,9 +13,7 @@ extension Coordinator {
     public var intake: Intake {
         let lookUp = options.ipLookUp
         return known {
-            Intake(
-                placeholders: $0.registry.placeholders,
-                declared: $0.registry.program.fields, lookUp: lookUp, version: $0.registry.version)
+            Intake(placeholders: $0.registry.placeholders, declared: $0.registry.program.fields, lookUp: lookUp)
         }
     }
 
@@ -25,9 +23,6 @@ extension Coordinator {
         if purpose != .live { try await folded(.linearizable, deadline: requestDeadline) }
         // Other payments do not wait for the fold, which on a new node takes as long as its snapshot.
         if !isFounded, payments.contains(where: \.hasStandardPlaceholder) { try await waitForFounding() }
-        if clusterVersion < .v0_5, payments.contains(where: \.transaction.isMerchantInitiated) {
-            try await waitForFounding()
-        }
         let intake = intake
         for index in payments.indices {
             let removed = intake.prepare(&payments[index])

@@ -1,4 +1,4 @@
-public import Basics
+import Basics
 public import Detection
 public import Ledger
 public import Security
@@ -19,13 +19,8 @@ public struct Intake: Sendable {
     public let placeholders: Placeholders
     private let declared: [DeclaredField]
     private let lookUp: IPLookUp?
-    private let version: ClusterVersion
 
-    public init(
-        placeholders: Placeholders, declared: [DeclaredField] = [],
-        lookUp: IPLookUp? = nil, version: ClusterVersion = .latest
-    ) {
-        self.version = version
+    public init(placeholders: Placeholders, declared: [DeclaredField] = [], lookUp: IPLookUp? = nil) {
         self.lookUp = lookUp
         self.placeholders = placeholders
         self.declared = declared
@@ -37,13 +32,6 @@ public struct Intake: Sendable {
         let original = submitted.transaction
         let removed = submitted.transaction.remove(placeholders)
         if addIPFacts(to: &submitted) || !removed.isEmpty { submitted.beforeIntake = original }
-        if version < .v0_5, original.isMerchantInitiated {
-            // Nodes of version 0.4 could not read the payment.
-            submitted.transaction.channel = PaymentChannel.other.name
-            submitted.beforeIntake = original
-            submitted.warnings.append(
-                InvalidField(field: "channel", reason: "counts as other until the upgrade is finished"))
-        }
         let fields = submitted.transaction.fields
         guard !fields.isEmpty else { return removed }
         for field in declared {
@@ -57,9 +45,7 @@ public struct Intake: Sendable {
     /// Returns whether it has added a field. One that the payment has already stays.
     private func addIPFacts(to submitted: inout SubmittedTransaction) -> Bool {
         guard let lookUp, let address = submitted.transaction.ip else { return false }
-        var facts = lookUp(address)
-        // Nodes of version 0.4 would take the other facts for the sender's own fields.
-        if version < .v0_5 { facts = IPFacts(country: facts.country, provider: facts.provider) }
+        let facts = lookUp(address)
         guard facts != IPFacts() else { return false }
         let own = submitted.transaction.fields.all
         var added = facts.fields.filter { field in !own.contains { $0.name == field.name } }
@@ -74,10 +60,6 @@ public struct Intake: Sendable {
         submitted.transaction.fields = OwnFields(own + added)
         return true
     }
-}
-
-extension Transaction {
-    var isMerchantInitiated: Bool { channel == PaymentChannel.merchantInitiated.name }
 }
 
 extension SubmittedTransaction {

@@ -63,7 +63,7 @@ extension Sequencer {
     /// Adds the waiting requests with outcomes or labels that need no look-up, and no review afterwards.
     private func addRiders(to entry: inout SharedEntry) {
         // `RecentPayments` has only what is committed.
-        guard state.clusterVersion >= .v0_5, speculations.isEmpty else { return }
+        guard speculations.isEmpty else { return }
         var riders: [Int] = []
         for (index, next) in queue.all.enumerated() {
             guard next.proposal.isOutcomes || next.request == nil, let reports = next.proposal.reports,

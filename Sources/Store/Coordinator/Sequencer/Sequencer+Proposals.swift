@@ -32,7 +32,7 @@ extension Sequencer {
         return !saver.wantsCheckpoint && queue.isWorthSecondEntry(at: clock.monotonic())
     }
 
-    /// Gives a new cluster its version and its timeline. All proposals wait for that, and while a recall is unfinished.
+    /// Gives a new cluster its version and its timeline. All proposals wait for that.
     private func foundCluster(term: Term) throws {
         guard state.clusterVersion == .initial, speculations.isEmpty, clock.standing != .unknown else { return }
         now = clock.now
