@@ -11,14 +11,14 @@ import Synchronization
 package final class BackupPoint: Sendable {
     /// Nil: the entry is whichever the database is at.
     fileprivate let hold: ApplyHold?
-    fileprivate let least: LogIndex
+    fileprivate let earliestIndex: LogIndex
     /// Handed over, so that the log and this copy of the state are free as soon as the checkpoint is made.
-    fileprivate let copy: Mutex<(hold: LogHold?, fold: CommittedFold)?>
+    fileprivate let copy: Mutex<(hold: LogHold?, committed: CommittedFold)?>
 
-    fileprivate init(hold: ApplyHold?, log: LogHold?, fold: CommittedFold) {
+    fileprivate init(hold: ApplyHold?, log: LogHold?, committed: CommittedFold) {
         self.hold = hold
-        least = fold.index
-        copy = Mutex((log, fold))
+        earliestIndex = committed.index
+        copy = Mutex((log, committed))
     }
 
     /// Waits until the database is at the entry.
@@ -31,8 +31,8 @@ extension Coordinator {
         try checkTables()
         let hold = try index.map { try ApplyHold(store, at: $0, for: .seconds(4)) }
         let point = BackupPoint(
-            hold: hold, log: retention.hold(after: foldedIndex), fold: try await sequencer.committedFold())
-        guard point.least <= index ?? point.least else { throw ApplyHold.Missed() }
+            hold: hold, log: retention.hold(after: foldedIndex), committed: try await sequencer.committedFold())
+        guard point.earliestIndex <= index ?? point.earliestIndex else { throw ApplyHold.Missed() }
         return point
     }
 
@@ -53,10 +53,11 @@ extension Coordinator {
             }
             try Task.checkCancellation()
         }()
-        let made = try await store.exportBackup(atLeast: point.least, pace: pace, sink: sink, write: write) { [self] in
-            let fold = try fold(of: point, at: $0)
-            handover.yield(RecordSource(fold.state))
-            return fold.checkpoint(clusterID: checkpoints.clusterID, pace: pace)
+        let made = try await store.exportBackup(atLeast: point.earliestIndex, pace: pace, sink: sink, write: write) {
+            [self] in
+            let committed = try committedState(of: point, at: $0)
+            handover.yield(RecordSource(committed.state))
+            return committed.checkpoint(clusterID: checkpoints.clusterID, pace: pace)
         }
         handover.finish()
         try await recordsWritten
@@ -67,27 +68,27 @@ extension Coordinator {
     package func digest(of point: BackupPoint, pace: Pace) async throws -> String {
         defer { point.hold?.release() }
         return try await store.backupDigest(pace: pace) { [self] in
-            try fold(of: point, at: $0).checkpoint(clusterID: checkpoints.clusterID, pace: pace)
+            try committedState(of: point, at: $0).checkpoint(clusterID: checkpoints.clusterID, pace: pace)
         }
     }
 
     /// To be called once, when a transaction sees the tables at `applied`.
-    private func fold(of point: BackupPoint, at applied: LogIndex) throws -> CommittedFold {
+    private func committedState(of point: BackupPoint, at applied: LogIndex) throws -> CommittedFold {
         point.hold?.release()
         guard applied == point.hold?.index ?? applied else { throw ApplyHold.Missed() }
         let log = point.copy.withLock { $0!.hold }
         defer { withExtendedLifetime(log) {} }
-        var fold = point.copy.withLock { $0.take()!.fold }
-        while fold.index < applied {
-            let entries = try replica.entries(from: fold.index.next, through: applied, maxBytes: 8 << 20)
+        var committed = point.copy.withLock { $0.take()!.committed }
+        while committed.index < applied {
+            let entries = try replica.entries(from: committed.index.next, through: applied, maxBytes: 8 << 20)
             guard !entries.isEmpty else {
                 throw LedgerSnapshotError.interrupted(reason: "the log has yet to catch up with PostgreSQL")
             }
             for entry in entries {
-                try fold.state.apply(entry.kind, entry.payload, at: entry.index, sealer: sealer)
-                (fold.term, fold.membership) = (entry.term, entry.outline.membership ?? fold.membership)
+                try committed.state.apply(entry.kind, entry.payload, at: entry.index, sealer: sealer)
+                (committed.term, committed.membership) = (entry.term, entry.outline.membership ?? committed.membership)
             }
         }
-        return fold
+        return committed
     }
 }

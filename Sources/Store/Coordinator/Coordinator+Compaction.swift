@@ -15,7 +15,7 @@ extension Coordinator {
             replica.logBytes <= options.logBytesForBackup ? known(\.backups.log).map { LogIndex($0.last) } : nil
         guard
             let through = retention.compactable(
-                folded: foldedIndex, checkpoint: checkpoints.coveredIndex, flushed: store.flushedIndex,
+                stateIndex: foldedIndex, checkpoint: checkpoints.coveredIndex, flushed: store.flushedIndex,
                 shipped: shipped, pressure: pressure)
         else { return await replica.releaseSnapshots() }
         await replica.compact(through: through, keepsSnapshots: pressure != .extreme)

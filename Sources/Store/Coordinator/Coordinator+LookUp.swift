@@ -28,7 +28,7 @@ extension Coordinator {
         among keys: [IdempotencyKey], _ consistency: ReadConsistency
     ) async throws(BackendError) -> [IdempotencyKey: KnownKey] {
         var indexed: [IdempotencyKey: (known: KnownKey, isStored: Bool)] = [:]
-        _ = try await readIndex(keys, consistency, into: &indexed) { [sequencer] key, state in
+        _ = try await lookUpInIndex(keys, consistency, into: &indexed) { [sequencer] key, state in
             guard let known = state.knownKey(key) else { return .absent }
             // The index keeps a deleted payment's reference for a while.
             return .found((known, state.control.privacy.deletions == 0 || sequencer.recentPayments[known.first] != nil))
@@ -56,7 +56,7 @@ extension Coordinator {
     /// With all that was acknowledged before the call.
     func storedPayments(among ids: [TransactionID]) async throws(BackendError) -> [TransactionID: FoundPayment] {
         var found: [TransactionID: FoundPayment] = [:]
-        let rest = try await readIndex(ids, .linearizable, into: &found) { [sequencer] id, state in
+        let rest = try await lookUpInIndex(ids, .linearizable, into: &found) { [sequencer] id, state in
             guard let recent = sequencer.recentPayments[id] else {
                 return state.fingerprint(of: id) == nil ? .absent : .unknown
             }
@@ -86,7 +86,7 @@ extension Coordinator {
     }
 
     /// Returns the keys that remain unknown.
-    private func readIndex<Key: Sendable, Value: Sendable>(
+    private func lookUpInIndex<Key: Sendable, Value: Sendable>(
         _ keys: [Key], _ consistency: ReadConsistency, into found: inout [Key: Value],
         _ look: @escaping @Sendable (Key, LedgerState) -> IndexAnswer<Value>
     ) async throws(BackendError) -> [Key] {

@@ -55,9 +55,9 @@ extension Coordinator {
             let content = try await store.digest(at: index, deadline: deadline)
             // Every entry that PostgreSQL applies also wakes the fold's thread.
             while true {
-                if let fold = sequencer.digests.digest(at: index), let chain = sequencer.digests.audit(at: index) {
+                if let state = sequencer.digests.digest(at: index), let chain = sequencer.digests.audit(at: index) {
                     var digest = NodeDigest(
-                        node: node.number, index: index.rawValue, digest: content.text(with: fold),
+                        node: node.number, index: index.rawValue, digest: content.text(with: state),
                         transactions: UInt64(content.transactions))
                     // A database that claims an older schema has lost all records.
                     let check = content.audit ?? (chain.count > 0 ? AuditCheck() : nil)
@@ -104,7 +104,7 @@ extension Coordinator {
             guard ContinuousClock.now < deadline, !Task.isCancelled else {
                 throw .unavailable(reason: "this node's fold lags", retryAfterSeconds: 1)
             }
-            sequencer.hurry()
+            sequencer.wake()
             try? await Task.sleep(for: .milliseconds(2))
         }
     }

@@ -34,16 +34,16 @@ extension Coordinator {
                 group.mayBeKnown = true
                 (index, outcome) = try await propose(group, deadline, onRepetition: onRepetition)
             } else {
-                let taken = references(of: submission.transactions, among: found.takenReferences)
-                if case .referenceReused = outcome, !taken.isEmpty { throw .referenceReused(taken) }
+                let reused = references(of: submission.transactions, among: found.takenReferences)
+                if case .referenceReused = outcome, !reused.isEmpty { throw .referenceReused(reused) }
                 return (index, outcome)
             }
             // The key has come in the meantime, and names the payments.
             if case .duplicateKey = outcome { outcome = .keyReused }
             guard case .accepted(let results) = outcome else { continue }
-            let reports = found.reports.map { place, report in
+            let reports = found.reports.map { position, report in
                 var report = report
-                if case .duplicateOf(let id) = results[place] { report.id = id }
+                if case .duplicateOf(let id) = results[position] { report.id = id }
                 return report
             }
             return (max(index, LogIndex(try await commit(reports, deadline: deadline))), outcome)
@@ -53,13 +53,13 @@ extension Coordinator {
     /// The same for a batch of a stream. It never comes again once its offsets are committed, so here the outcomes come
     /// first. Records that contradict their payments become dead letters.
     func resend(
-        stretch original: ProposedGroup, ownTopics: Set<String>, _ deadline: ContinuousClock.Instant
+        streamBatch original: ProposedGroup, ownTopics: Set<String>, _ deadline: ContinuousClock.Instant
     ) async throws(BackendError) -> (LogIndex, GroupOutcome) {
         func compareWithStored() async throws(BackendError) -> Resending? {
             var transactions = try original.records.map(submitted)
-            for (index, place) in original.places.enumerated() {
+            for (index, source) in original.places.enumerated() {
                 transactions[index].mayBeUpdate = ownTopics.contains(
-                    original.origins[place.origin].range.partition.topic)
+                    original.origins[source.origin].range.partition.topic)
             }
             return try await compare(transactions, original.records)
         }
@@ -128,9 +128,9 @@ extension Coordinator {
             payments[id] = Resending.Payment(transaction, fingerprint: row.fingerprint)
         }
         var resending = Resending(payments: payments, holders: holders, hasIPFacts: options.ipLookUp != nil)
-        for (place, sent) in transactions.enumerated() {
+        for (position, sent) in transactions.enumerated() {
             resending.add(
-                records[place], sent.transaction, isOccurrenceGiven: sent.isOccurrenceGiven, firstID: ids[place],
+                records[position], sent.transaction, isOccurrenceGiven: sent.isOccurrenceGiven, firstID: ids[position],
                 mayBeUpdate: sent.mayBeUpdate)
         }
         return resending

@@ -45,11 +45,11 @@ extension Coordinator {
         let deadline = ContinuousClock.now + .milliseconds(submission.deadlineMilliseconds)
         defer { latency.record(since: deadline - .milliseconds(submission.deadlineMilliseconds)) }
         let wasRepeated = Atomic(false)
-        let noteRepetition: @Sendable () -> Void = { wasRepeated.store(true, ordering: .relaxed) }
-        var (index, outcome) = try await propose(group, deadline, onRepetition: noteRepetition)
+        let markAsRepeated: @Sendable () -> Void = { wasRepeated.store(true, ordering: .relaxed) }
+        var (index, outcome) = try await propose(group, deadline, onRepetition: markAsRepeated)
         if outcome.isReuse {
             (index, outcome) = try await resend(
-                submission, group, refusedAs: outcome, at: index, deadline, onRepetition: noteRepetition)
+                submission, group, refusedAs: outcome, at: index, deadline, onRepetition: markAsRepeated)
         }
         let items: [SubmissionReceipt.Item]
         switch outcome {
@@ -69,11 +69,11 @@ extension Coordinator {
             let given = submission.transactions.compactMap(\.id)
             var ids = given.isEmpty ? (0..<count).map { first.advanced(by: $0) } : given
             // A reference may have named an even earlier payment.
-            let named = zip(ids.indices, submission.transactions).compactMap { place, submitted in
-                submitted.transaction.references.first.map { (place: place, reference: $0) }
+            let named = zip(ids.indices, submission.transactions).compactMap { position, submitted in
+                submitted.transaction.references.first.map { (position: position, reference: $0) }
             }
             for (name, id) in zip(named, try await self.ids(ofReferences: named.map(\.reference))) {
-                if let id { ids[name.place] = id }
+                if let id { ids[name.position] = id }
             }
             items = ids.map { .init(id: $0, isDuplicate: true, decision: nil) }
         // Only what is known already is submitted again, so nothing is stored in another form.
@@ -88,11 +88,12 @@ extension Coordinator {
             return try await submit(sent)
         case .referenceReused(let ids):
             let reused = Set(ids)
-            var taken: [String] = []
+            var references: [String] = []
             for (record, submitted) in zip(group.records, submission.transactions) where reused.contains(record.id) {
-                taken += await self.taken(among: Array(submitted.transaction.references), looksUp: ids.count <= 32)
+                references += await storedReferences(
+                    among: Array(submitted.transaction.references), looksUp: ids.count <= 32)
             }
-            throw .referenceReused(taken)
+            throw .referenceReused(references)
         case .streamed, .streamRefused, .reported: throw .internal("a request was answered like a stretch of a stream")
         }
         var filled = submission.wantsDecisions ? await withDecisions(items) : items
@@ -131,7 +132,7 @@ extension Coordinator {
     }
 
     /// Which of a refused payment's references a stored payment has. All of them if that cannot be told.
-    private func taken(among references: [String], looksUp: Bool) async -> [String] {
+    private func storedReferences(among references: [String], looksUp: Bool) async -> [String] {
         guard references.count > 1, looksUp, let owners = try? await ids(ofReferences: references) else {
             return references
         }
@@ -244,7 +245,7 @@ extension Coordinator {
             }
             Task {
                 do throws(BackendError) {
-                    let (index, outcome) = try await resend(stretch: group, ownTopics: ownTopics, deadline)
+                    let (index, outcome) = try await resend(streamBatch: group, ownTopics: ownTopics, deadline)
                     answer(Self.outcome(.groups([outcome]), at: index))
                 } catch {
                     answer(.failure(error))

@@ -72,7 +72,7 @@ public final class Coordinator: Sendable {
     ///   - onFailure: called when the node can't continue safely.
     package init(
         replica: Replica, consensus: (any Consensus)? = nil, store: LedgerStore, checkpoints: CheckpointWriter,
-        sealer: Sealer, blindIndex: BlindIndex, fold: CommittedFold,
+        sealer: Sealer, blindIndex: BlindIndex, fold initial: CommittedFold,
         options: Options, clock: ClusterClock = ClusterClock(), logger: Logger,
         onFailure: @escaping @Sendable (any Error) -> Void
     ) {
@@ -86,13 +86,13 @@ public final class Coordinator: Sendable {
         ids = TransactionIDGenerator(clock)
         self.logger = logger
         self.onFailure = onFailure
-        capacities = fold.state.configuration
+        capacities = initial.state.configuration
         var limits = Sequencer.Limits()
         limits.recordsUnapplied = min(limits.recordsUnapplied, options.idsRemembered / 4)
         limits.logBytes = options.logBytesMaximum
         let sequencer = Sequencer(
             consensus: consensus ?? replica, database: store, sealer: sealer, blindIndex: blindIndex,
-            checkpoints: checkpoints, fold: fold, limits: limits, clock: clock, logger: logger, onFailure: onFailure)
+            checkpoints: checkpoints, fold: initial, limits: limits, clock: clock, logger: logger, onFailure: onFailure)
         self.sequencer = sequencer
         let own = options.node
         forwarder = LeaderForwarder(isRecent: { sequencer.recentPayments[$0] != nil }) {

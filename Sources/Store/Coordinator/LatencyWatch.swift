@@ -13,20 +13,22 @@ package final class LatencyWatch: Sendable {
 
     /// The 99th percentile of payments while no snapshot is under way. It is the median of five periods, because a
     /// snapshot often follows some seconds of trouble.
-    private struct Usual {
+    private struct Baseline {
         private var periods: [Duration] = []
         private var samples: [Duration] = []
         private var count = 0
         private var periodEnd: ContinuousClock.Instant?
 
         /// Nil if there were too few payments.
-        var percentile: Duration? { periods.isEmpty ? ofSamples : periods.sorted()[(periods.count - 1) / 2] }
+        var percentile: Duration? { periods.isEmpty ? percentileOfSamples : periods.sorted()[(periods.count - 1) / 2] }
 
-        private var ofSamples: Duration? { samples.count < 100 ? nil : samples.sorted()[samples.count * 99 / 100] }
+        private var percentileOfSamples: Duration? {
+            samples.count < 100 ? nil : samples.sorted()[samples.count * 99 / 100]
+        }
 
         mutating func add(_ latency: Duration, now: ContinuousClock.Instant) {
-            if let periodEnd, now >= periodEnd, let ofSamples {
-                periods = periods.suffix(4) + [ofSamples]
+            if let periodEnd, now >= periodEnd, let percentileOfSamples {
+                periods = periods.suffix(4) + [percentileOfSamples]
                 samples.removeAll(keepingCapacity: true)
             }
             if samples.isEmpty { periodEnd = now + .seconds(10) }
@@ -36,7 +38,7 @@ package final class LatencyWatch: Sendable {
     }
 
     private struct State {
-        var usual = Usual()
+        var baseline = Baseline()
         var counts = Counts()
         var limit = Duration.zero
         /// Until then a snapshot is under way, and latencies are not usual ones.
@@ -54,7 +56,7 @@ package final class LatencyWatch: Sendable {
             if let end = state.watchedUntil, now < end {
                 if latency > state.limit { state.counts.slow += 1 }
             } else {
-                state.usual.add(latency, now: now)
+                state.baseline.add(latency, now: now)
             }
         }
     }
@@ -64,7 +66,7 @@ package final class LatencyWatch: Sendable {
     package func counts(now: ContinuousClock.Instant = .now) -> Counts {
         state.withLock { state in
             if state.watchedUntil ?? now <= now {
-                state.limit = state.usual.percentile.map { $0 * 1.4 } ?? .milliseconds(50)
+                state.limit = state.baseline.percentile.map { $0 * 1.4 } ?? .milliseconds(50)
             }
             state.watchedUntil = now + .seconds(3)
             return state.counts

@@ -92,10 +92,10 @@ package final class LeaderForwarder: Sendable {
                     reason: "\(queues.count) requests of \(queues.bytes) bytes already wait for the leader",
                     retryAfterSeconds: 1)
             }
-            queues.enter(request)
+            queues.enqueue(request)
             return nil
         }
-        if let refusal { answer(.failure(refusal)) } else { pump() }
+        if let refusal { answer(.failure(refusal)) } else { sendDueBatches() }
     }
 
     // MARK: - What the node hears
@@ -108,7 +108,7 @@ package final class LeaderForwarder: Sendable {
             queues.term = term
             queues.requeue { _ in true }
         }
-        pump()
+        sendDueBatches()
     }
 
     /// Sends the batches for this node again, because its answers may have been lost with the connection.
@@ -116,7 +116,7 @@ package final class LeaderForwarder: Sendable {
         queues.withLock { queues in queues.requeue { $0.leader == node } }
     }
 
-    package func peerConnected(_ node: NodeID) { pump() }
+    package func peerConnected(_ node: NodeID) { sendDueBatches() }
 
     package func answered(batch id: UInt64, _ reply: ProposalReply) {
         let final = queues.withLock { queues -> [ForwardedRequest] in
@@ -137,7 +137,7 @@ package final class LeaderForwarder: Sendable {
                     own.map { .success((index, $0)) }
                         ?? .failure(.internal("the leader answered too few parts of a request")))
             }
-            pump()
+            sendDueBatches()
         case .refused(let refusal):
             let error: BackendError =
                 switch refusal {
@@ -156,11 +156,11 @@ package final class LeaderForwarder: Sendable {
     package func tick(now: ContinuousClock.Instant = .now) {
         guard depth > 0 else { return }
         let (expired, hasLeader) = queues.withLock { queues in
-            queues.requeue(asLate: true) { now - $0.sentAt > limits.replyTimeout * $0.patience }
+            queues.requeue(asLate: true) { now - $0.sentAt > limits.replyTimeout * $0.timeoutFactor }
             return (queues.expire(before: now), queues.leader != nil)
         }
         for request in expired { request.giveUp(hasLeader: hasLeader) }
-        pump()
+        sendDueBatches()
     }
 
     package func stop() {
@@ -172,11 +172,12 @@ package final class LeaderForwarder: Sendable {
         for request in requests { request.giveUp(because: "this node is stopping") }
     }
 
-    private func pump() {
+    private func sendDueBatches() {
         // This node's own sequencer may refuse a batch at once, and would get it again without a pause.
         let refusals = queues.withLock { $0.refusals }
-        while let (id, proposal, leader) = queues.withLock({ $0.refusals == refusals ? $0.open(limits, at: now) : nil })
-        {
+        while let (id, proposal, leader) = queues.withLock({
+            $0.refusals == refusals ? $0.nextBatch(limits, at: now) : nil
+        }) {
             deliver(id, proposal, leader) { [weak self] in self?.answered(batch: id, $0) }
         }
     }
@@ -189,7 +190,7 @@ private struct ForwardedRequest: Sendable {
     let deadline: ContinuousClock.Instant
     let answer: @Sendable (LeaderForwarder.Answer) -> Void
     /// The request was sent and may have been taken, so its outcome is unknown.
-    var mayHaveBeenTaken = false
+    var mayBeCommitted = false
     var onRepetition: (@Sendable () -> Void)?
     var lastRefusal: ProposalReply.Refusal?
     /// The most requests in a batch that begins with this one. It is halved while their entry is too large.
@@ -216,7 +217,7 @@ private struct ForwardedRequest: Sendable {
     }
 
     func giveUp(because reason: String) {
-        answer(.failure(mayHaveBeenTaken ? .deadlineExceeded : .unavailable(reason: reason, retryAfterSeconds: 1)))
+        answer(.failure(mayBeCommitted ? .deadlineExceeded : .unavailable(reason: reason, retryAfterSeconds: 1)))
     }
 }
 
@@ -280,7 +281,7 @@ private struct ForwarderQueues: Sendable {
         ///
         /// Only the answer to the latest copy counts. If a batch costs the leader more than the time-out and is then
         /// refused, so does each copy, and without more patience the leader would do nothing else.
-        var patience: Int {
+        var timeoutFactor: Int {
             // An import may wait for PostgreSQL, and its copy would report every payment as a duplicate.
             var base = lane == .import ? 5 : 1
             // The leader needs a while for the largest requests, and a copy would only add to its work.
@@ -309,14 +310,14 @@ private struct ForwarderQueues: Sendable {
         _modify { yield &lanes[lane.rawValue] }
     }
 
-    mutating func enter(_ request: ForwardedRequest) {
+    mutating func enqueue(_ request: ForwardedRequest) {
         count += 1
         bytes += request.bytes
-        noteDeadline(of: request)
+        trackDeadline(of: request)
         self[request.lane].append(request)
     }
 
-    private mutating func noteDeadline(of request: ForwardedRequest) {
+    private mutating func trackDeadline(of request: ForwardedRequest) {
         earliestDeadline = min(earliestDeadline ?? request.deadline, request.deadline)
     }
 
@@ -333,7 +334,7 @@ private struct ForwarderQueues: Sendable {
     }
 
     /// Moves queued requests into a new batch for the leader. Returns nil if there is no request, room or leader.
-    mutating func open(
+    mutating func nextBatch(
         _ limits: LeaderForwarder.Limits, at now: () -> ContinuousClock.Instant
     ) -> (id: UInt64, proposal: Proposal, leader: NodeID)? {
         guard !isStopped, let leader else { return nil }
@@ -382,7 +383,7 @@ private struct ForwarderQueues: Sendable {
             let batch = underWay.removeValue(forKey: id)!
             for var request in batch.requests.reversed() {
                 if asLate { request.lateAnswers += 1 }
-                putBack(request, mayHaveBeenTaken: true)
+                putBack(request, mayBeCommitted: true)
             }
         }
     }
@@ -394,15 +395,15 @@ private struct ForwarderQueues: Sendable {
             request.lastRefusal = refusal
             switch refusal {
             case .notLeader, .lookUpUnavailable:
-                putBack(request, mayHaveBeenTaken: false)
+                putBack(request, mayBeCommitted: false)
             case .leadershipLost:
-                putBack(request, mayHaveBeenTaken: true)
-            case .overloaded where request.mayHaveBeenTaken:
+                putBack(request, mayBeCommitted: true)
+            case .overloaded where request.mayBeCommitted:
                 // An earlier copy may still be committed, so the request must not be reported as not taken.
-                putBack(request, mayHaveBeenTaken: true)
+                putBack(request, mayBeCommitted: true)
             case .tooLarge where batch.requests.count > 1:
                 request.batchLimit = batch.requests.count / 2
-                putBack(request, mayHaveBeenTaken: false)
+                putBack(request, mayBeCommitted: false)
             case .overloaded, .unreadable, .keyReused, .tooLarge:
                 forget(request)
                 final.append(request)
@@ -411,10 +412,10 @@ private struct ForwarderQueues: Sendable {
         return final.reversed()
     }
 
-    private mutating func putBack(_ request: ForwardedRequest, mayHaveBeenTaken: Bool) {
+    private mutating func putBack(_ request: ForwardedRequest, mayBeCommitted: Bool) {
         var request = request
-        if mayHaveBeenTaken {
-            request.mayHaveBeenTaken = true
+        if mayBeCommitted {
+            request.mayBeCommitted = true
             request.onRepetition?()
             request.proposal = request.proposal.markedAsRepetition()
         }
@@ -433,9 +434,9 @@ private struct ForwarderQueues: Sendable {
         }
         for request in expired { forget(request) }
         earliestDeadline = nil
-        for request in lanes.joined() { noteDeadline(of: request) }
+        for request in lanes.joined() { trackDeadline(of: request) }
         for batch in underWay.values {
-            for request in batch.requests { noteDeadline(of: request) }
+            for request in batch.requests { trackDeadline(of: request) }
         }
         return expired
     }

@@ -36,12 +36,12 @@ package final class LogRetention: Sendable {
     /// it. Unless the pressure is too high, the log is also kept for other members, for snapshots, and after what is
     /// `shipped` to the backup. Nil if nothing more may be dropped.
     package func compactable(
-        folded: LogIndex, checkpoint: LogIndex, flushed: LogIndex, shipped: LogIndex? = nil,
+        stateIndex: LogIndex, checkpoint: LogIndex, flushed: LogIndex, shipped: LogIndex? = nil,
         pressure: LogPressure = .none
     ) -> LogIndex? {
         content.withLock { content in
             // The fold may lag behind both after it has skipped a snapshot that was installed.
-            var through = min(folded, min(checkpoint, flushed))
+            var through = min(stateIndex, min(checkpoint, flushed))
             if pressure == .none { through = min(through, content.compactionFloor) }
             if pressure != .extreme {
                 through = min(through, content.holds.values.min() ?? through, shipped ?? through)

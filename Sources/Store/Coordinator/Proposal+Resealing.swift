@@ -9,8 +9,8 @@ extension Proposal {
             batch.records = resealer.group(ProposedGroup(records: batch.records, mayBeKnown: true)).records
             return .import(batch)
         case .reviews(var reviews):
-            for (place, review) in reviews.enumerated() {
-                reviews[place].note = review.note.map { resealer.note($0, of: review.number) }
+            for (index, review) in reviews.enumerated() {
+                reviews[index].note = review.note.map { resealer.note($0, of: review.number) }
             }
             return .reviews(reviews)
         case .change(let author, let change, let precondition):

@@ -73,10 +73,10 @@ public struct Submission: Sendable, Equatable {
     }
 
     /// The same with transactions as they were sent, which is how version 0.1 stored them. Nil: none differs.
-    func asSent(where isMeant: (SubmittedTransaction) -> Bool = { _ in true }) -> Submission? {
+    func asSent(where isSelected: (SubmittedTransaction) -> Bool = { _ in true }) -> Submission? {
         var isOther = false
         let transactions = transactions.map { submitted in
-            guard let sent = submitted.sent, isMeant(submitted) else { return submitted }
+            guard let sent = submitted.sent, isSelected(submitted) else { return submitted }
             isOther = true
             return SubmittedTransaction(
                 transaction: sent, id: submitted.id, isOccurrenceGiven: submitted.isOccurrenceGiven)

@@ -11,7 +11,7 @@ import Testing
     private static let value = ListedValue(key: 1, keys: [1, 2], sealed: [3, 4])
 
     private static let partition = StreamPartition(topic: "a.b", number: 3)
-    private static let stretch = ProposedGroup(
+    private static let streamBatch = ProposedGroup(
         stream: StreamOrigin(
             range: StreamRange(
                 partition: partition, clusterID: "k", expectedOffset: 1, firstOffset: 2, lastOffset: 5),
@@ -43,7 +43,7 @@ import Testing
         .change(author: "ada", StreamChange(partition: partition, position: nil)),
         .change(
             author: "", StreamChange(partition: partition, position: StreamPosition(clusterID: "k", nextOffset: 4))),
-        .groups([stretch]),
+        .groups([streamBatch]),
         .change(
             author: "ada",
             ChangeList<DeliveryChange>([

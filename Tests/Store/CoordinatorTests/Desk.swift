@@ -86,9 +86,9 @@ final class Desk: Consensus, LedgerDatabase {
     }
 
     func propose(_ payload: [UInt8], term: Term, epoch: UInt64, completion: @escaping @Sendable (Bool) -> Void) {
-        let isTaken = !content.withLock { $0.refusesProposals }
-        if isTaken { _ = append(.command, payload, term: term) }
-        completion(isTaken)
+        let isAccepted = !content.withLock { $0.refusesProposals }
+        if isAccepted { _ = append(.command, payload, term: term) }
+        completion(isAccepted)
     }
 
     func readIndex() async -> LogIndex? { lastIndex }

@@ -48,16 +48,16 @@ private final class Leader: Sendable {
     }
 
     /// One offset of a stream, which the client's ids of the record make a possible repetition every other time.
-    private func stretch(_ offset: Int) -> Proposal {
+    private func streamBatch(_ offset: Int) -> Proposal {
         let partition = StreamPartition(topic: "payments", number: 0)
-        let place = Int64(offset)
+        let position = Int64(offset)
         return .groups([
             ProposedGroup(
                 stream: StreamOrigin(
                     range: StreamRange(
-                        partition: partition, clusterID: "kafka", expectedOffset: place, firstOffset: place,
-                        lastOffset: place), offsets: [],
-                    deadLetters: [DeadLetter(offset: place, reason: "malformed", detail: "", content: [])]),
+                        partition: partition, clusterID: "kafka", expectedOffset: position, firstOffset: position,
+                        lastOffset: position), offsets: [],
+                    deadLetters: [DeadLetter(offset: position, reason: "malformed", detail: "", content: [])]),
                 records: [], mayBeKnown: offset % 2 == 0)
         ])
     }
@@ -101,7 +101,7 @@ private final class Leader: Sendable {
     }
 
     @Test func `only the request that is too large by itself is refused`() {
-        let taken = Mutex<[Int: Bool]>([:])
+        let isAccepted = Mutex<[Int: Bool]>([:])
         let forwarder = LeaderForwarder { _, proposal, _, answer in
             guard case .groups(let groups) = proposal else { return }
             let isTooLarge = groups.contains { $0.records[0].id.rawValue == 5 }
@@ -109,12 +109,12 @@ private final class Leader: Sendable {
         }
         for number in 0..<8 {
             forwarder.submit(payment(number), deadline: soon) { answer in
-                taken.withLock { $0[number] = (try? answer.get()) != nil }
+                isAccepted.withLock { $0[number] = (try? answer.get()) != nil }
             }
         }
         forwarder.leadershipChanged(leader: n1, term: Term(1))
         for _ in 0..<4 { forwarder.tick() }
-        let answers = taken.withLock { $0 }
+        let answers = isAccepted.withLock { $0 }
         #expect(answers.count == 8 && answers.filter { !$0.value }.map(\.key) == [5])
     }
 
@@ -123,20 +123,20 @@ private final class Leader: Sendable {
         limits.recordsPerBulkBatch = 2
         let leader = Leader()
         let forwarder = leader.forwarder(limits)
-        for offset in 0..<4 { forwarder.submit(stretch(offset), deadline: soon) { _ in } }
+        for offset in 0..<4 { forwarder.submit(streamBatch(offset), deadline: soon) { _ in } }
         forwarder.leadershipChanged(leader: n1, term: Term(1))
         #expect(leader.all.map(\.groups.count) == [2])
     }
 
-    @Test func `stretches of a stream keep their order, and hold up no request`() async throws {
+    @Test func `batches of a stream keep their order, and hold up no request`() async throws {
         let leader = Leader()
         let forwarder = leader.forwarder()
         forwarder.leadershipChanged(leader: n1, term: Term(1))
-        async let first = forwarder.submit(stretch(0), deadline: soon)
+        async let first = forwarder.submit(streamBatch(0), deadline: soon)
         let alone = try await leader.delivery(0)
-        async let second = forwarder.submit(stretch(1), deadline: soon)
+        async let second = forwarder.submit(streamBatch(1), deadline: soon)
         try await eventually { forwarder.depth >= 2 }
-        async let third = forwarder.submit(stretch(2), deadline: soon)
+        async let third = forwarder.submit(streamBatch(2), deadline: soon)
         try await eventually { forwarder.depth >= 3 }
         // A request need not wait for them, nor they for it.
         async let request = forwarder.submit(payment(9), deadline: soon)
@@ -200,7 +200,7 @@ private final class Leader: Sendable {
         forwarder.leadershipChanged(leader: n1, term: Term(1))
         var answers: [Task<Void, Never>] = []
         for number in 0..<30 {
-            let proposal = isStream ? stretch(number) : payment(number)
+            let proposal = isStream ? streamBatch(number) : payment(number)
             answers.append(Task { _ = try? await forwarder.submit(proposal, deadline: soon) })
             try await eventually { forwarder.depth >= answers.count }
             // The tick sends what is due, if the task has not yet.

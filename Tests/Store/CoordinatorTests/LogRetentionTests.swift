@@ -6,22 +6,23 @@ import Testing
     private let retention = LogRetention()
 
     private func compactable(
-        folded: UInt64 = 100, checkpoint: UInt64 = 100, flushed: UInt64 = 100, pressure: LogPressure = .none
+        stateIndex: UInt64 = 100, checkpoint: UInt64 = 100, flushed: UInt64 = 100, pressure: LogPressure = .none
     ) -> UInt64? {
         retention.compactable(
-            folded: LogIndex(folded), checkpoint: LogIndex(checkpoint), flushed: LogIndex(flushed), pressure: pressure
+            stateIndex: LogIndex(stateIndex), checkpoint: LogIndex(checkpoint), flushed: LogIndex(flushed),
+            pressure: pressure
         )?.rawValue
     }
 
-    @Test func `is no further than every member, the fold, PostgreSQL and a checkpoint are`() {
+    @Test func `is no further than every member, the state, PostgreSQL and a checkpoint are`() {
         #expect(compactable() == nil)
         retention.compactionFloorRose(to: LogIndex(50))
         #expect(compactable(checkpoint: 20) == 20)
         #expect(compactable(flushed: 30) == 30)
         #expect(compactable() == 50)
         retention.compactionFloorRose(to: LogIndex(95))
-        #expect(compactable(folded: 90) == 90)
-        #expect(compactable(folded: 90) == nil)
+        #expect(compactable(stateIndex: 90) == 90)
+        #expect(compactable(stateIndex: 90) == nil)
     }
 
     @Test func `is no further than the lowest hold that lives`() throws {

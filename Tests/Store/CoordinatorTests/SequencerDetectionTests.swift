@@ -157,7 +157,7 @@ import Testing
         sequencer.stop()
     }
 
-    @Test func `what is read of the fold is told when it is committed`() async throws {
+    @Test func `what is read of the state is returned when it is committed`() async throws {
         let sequencer = desk.sequencer()
         lead(sequencer, term: 1)
         sequencer.submit(.groups([desk.group(1)]), reply: answers.reply(1))

@@ -66,7 +66,7 @@ import Testing
         #expect(node.state.transactionCount == 2)
     }
 
-    @Test func `a follower waits too, and leads only when it has folded everything`() {
+    @Test func `a follower waits too, and leads only when it has applied everything`() {
         let first = leader(cacheBytes: 1 << 20)
         let second = SteppedNode(desk, cacheBytes: 1)
         for number in 1...3 {
@@ -91,7 +91,7 @@ import Testing
         #expect(desk.lastIndex == LogIndex(2) && node.writer.isIdle)
         node.sequencer.statusChanged(Status(role: .follower, term: Term(2), leader: NodeID(2), established: false))
         _ = node.sequencer.work()
-        #expect(node.writer.folds.withLock { $0.map { $0.state.encode() } } == [before])
+        #expect(node.writer.checkpoints.withLock { $0.map { $0.state.encode() } } == [before])
     }
 
     @Test(arguments: [false, true])

@@ -17,7 +17,7 @@ import Testing
     }
 
     /// The payments of these numbers at offsets of the same numbers.
-    private func stretch(_ numbers: ClosedRange<Int>) -> ProposedGroup {
+    private func streamBatch(_ numbers: ClosedRange<Int>) -> ProposedGroup {
         let range = StreamRange(
             partition: partition, clusterID: "kafka", expectedOffset: Int64(numbers.lowerBound),
             firstOffset: Int64(numbers.lowerBound), lastOffset: Int64(numbers.upperBound))
@@ -39,14 +39,14 @@ import Testing
     @Test func `what was not committed is taken again by the next leader, and nothing twice`() async throws {
         let sequencer = desk.sequencer()
         lead(sequencer, term: 1)
-        sequencer.submit(.groups([stretch(0...1)]), reply: answers.reply(1))
+        sequencer.submit(.groups([streamBatch(0...1)]), reply: answers.reply(1))
         try await desk.wait { $0.log.count == 2 }
         sequencer.committed(through: desk.lastIndex)
         guard case .committed(_, let first) = try await answers.wait(for: 1) else { Issue.record("not taken"); return }
         let receipt = StreamReceipt(nextOffset: 2, accepted: 2, duplicates: 0, deadLetters: 0)
         #expect(first == .groups([.streamed(receipt)]))
         // The next one is lost with the leadership.
-        sequencer.submit(.groups([stretch(2...3)]), reply: answers.reply(2))
+        sequencer.submit(.groups([streamBatch(2...3)]), reply: answers.reply(2))
         try await desk.wait { $0.log.count == 3 }
         sequencer.statusChanged(Status(role: .follower, term: Term(2), leader: nil, established: false))
         guard case .refused(.leadershipLost) = try await answers.wait(for: 2) else { Issue.record("answered"); return }
@@ -55,7 +55,8 @@ import Testing
         lead(sequencer, term: 3)
         // A copy of the first, and the lost one twice: by the worker, and by one that does not know that it was replaced.
         sequencer.submit(
-            .groups([stretch(0...1), stretch(2...3), stretch(2...3), stretch(4...4)]), reply: answers.reply(3))
+            .groups([streamBatch(0...1), streamBatch(2...3), streamBatch(2...3), streamBatch(4...4)]),
+            reply: answers.reply(3))
         try await desk.wait { $0.log.count == 4 }
         sequencer.committed(through: desk.lastIndex)
         guard case .committed(_, .groups(let outcomes)) = try await answers.wait(for: 3) else {
@@ -73,13 +74,13 @@ import Testing
         sequencer.stop()
     }
 
-    @Test func `a stretch out of place is answered without an entry`() async throws {
+    @Test func `a batch at the wrong offset is answered without an entry`() async throws {
         let sequencer = desk.sequencer()
         lead(sequencer, term: 1)
-        sequencer.submit(.groups([stretch(0...1)]), reply: answers.reply(1))
+        sequencer.submit(.groups([streamBatch(0...1)]), reply: answers.reply(1))
         try await desk.wait { $0.log.count == 2 }
         // Told only when what it says is committed: by then both have been looked at.
-        sequencer.submit(.groups([stretch(0...1)]), reply: answers.reply(2))
+        sequencer.submit(.groups([streamBatch(0...1)]), reply: answers.reply(2))
         for _ in 0..<2 { await pass(sequencer) }
         #expect(answers[2] == nil)
         sequencer.committed(through: desk.lastIndex)

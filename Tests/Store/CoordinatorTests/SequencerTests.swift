@@ -204,7 +204,7 @@ import struct Security.SealingKey
         sequencer.stop()
     }
 
-    @Test func `a refused proposal leaves no trace in the fold`() async throws {
+    @Test func `a refused proposal leaves no trace in the state`() async throws {
         let sequencer = desk.sequencer()
         lead(sequencer, term: 1)
         desk.content.withLock { $0.refusesProposals = true }
@@ -254,8 +254,8 @@ import struct Security.SealingKey
         let second = Membership(voters: [NodeID(1)], learners: [NodeID(2)], contacts: [NodeID(1): [7], NodeID(2): []])
         for membership in [first, second] {
             sequencer.committed(through: desk.append(.membership, membership.encode(), term: Term(3)))
-            let fold = try await sequencer.committedFold()
-            #expect(fold.membership == membership && fold.index == desk.lastIndex && fold.term == Term(3))
+            let snapshot = try await sequencer.committedFold()
+            #expect(snapshot.membership == membership && snapshot.index == desk.lastIndex && snapshot.term == Term(3))
         }
         #expect(try await desk.checkpoints.newest()?.membership == first)
         sequencer.committed(through: desk.append(.membership, [1, 2, 3], term: Term(3)))
@@ -264,7 +264,7 @@ import struct Security.SealingKey
     }
 
     /// The log of a leader that took five transactions, the third entry a membership, and its fold at entry 4.
-    private func ledLog() async throws -> (log: [LogEntry], fold: CommittedFold) {
+    private func logOfLeader() async throws -> (log: [LogEntry], snapshot: CommittedFold) {
         let leader = Desk()
         let sequencer = leader.sequencer()
         let membership = Membership(voters: [NodeID(1)], contacts: [NodeID(1): []])
@@ -285,9 +285,9 @@ import struct Security.SealingKey
         follower.content.withLock { $0.log = log }
         let following = follower.sequencer()
         following.committed(through: LogIndex(4))
-        let fold = try await following.committedFold()
+        let snapshot = try await following.committedFold()
         following.stop()
-        return (log, fold)
+        return (log, snapshot)
     }
 
     private func digest(at index: UInt64, _ sequencer: Sequencer) async throws -> SHA256Digest {
@@ -295,12 +295,12 @@ import struct Security.SealingKey
         return try #require(sequencer.digests.digest(at: LogIndex(index)))
     }
 
-    @Test func `a follower goes on from a snapshot's fold, as if it had folded the log before it`() async throws {
-        let (log, fold) = try await ledLog()
-        #expect(fold.index == LogIndex(4) && fold.term == Term(1) && fold.membership.voters == [NodeID(1)])
+    @Test func `a follower goes on from a snapshot's state, as if it had applied the log before it`() async throws {
+        let (log, snapshot) = try await logOfLeader()
+        #expect(snapshot.index == LogIndex(4) && snapshot.term == Term(1) && snapshot.membership.voters == [NodeID(1)])
         let verify = LogEntry(
             index: LogIndex(8), term: Term(1), kind: .command,
-            payload: Command.verify(timeMicroseconds: fold.state.timeMicroseconds, id: 1).encode())
+            payload: Command.verify(timeMicroseconds: snapshot.state.timeMicroseconds, id: 1).encode())
         var digests: [SHA256Digest] = []
         for isInstalled in [false, true] {
             let desk = Desk()
@@ -314,32 +314,32 @@ import struct Security.SealingKey
                             index: LogIndex(UInt64(position + 1)), term: Term(1), kind: .membership, payload: [])
                     }
                 }
-                try await sequencer.install(fold)
+                try await sequencer.install(snapshot)
                 #expect(sequencer.foldedIndex == LogIndex(4))
                 // Once more, and an older one: no news.
-                try await sequencer.install(fold)
+                try await sequencer.install(snapshot)
             }
             sequencer.committed(through: LogIndex(8))
             digests.append(try await digest(at: 8, sequencer))
             // No news, either; and once it is answered, the checkpoint has been asked for.
-            try await sequencer.install(fold)
+            try await sequencer.install(snapshot)
             #expect(sequencer.foldedIndex == LogIndex(8))
             let checkpoint = try #require(try await desk.checkpoints.newest())
-            #expect(checkpoint.membership == fold.membership && checkpoint.index == LogIndex(8))
+            #expect(checkpoint.membership == snapshot.membership && checkpoint.index == LogIndex(8))
             sequencer.stop()
         }
         #expect(digests[0] == digests[1])
     }
 
     @Test func `a leader refuses a snapshot, and so does one that has ended`() async throws {
-        let (_, fold) = try await ledLog()
+        let (_, snapshot) = try await logOfLeader()
         let sequencer = desk.sequencer()
         sequencer.statusChanged(status(.leader, 1))
-        await #expect(throws: SequencerError.leads) { try await sequencer.install(fold) }
+        await #expect(throws: SequencerError.leads) { try await sequencer.install(snapshot) }
         sequencer.statusChanged(status(.follower, 2))
-        try await sequencer.install(fold)
+        try await sequencer.install(snapshot)
         sequencer.stop()
-        await #expect(throws: SequencerError.stopped) { try await sequencer.install(fold) }
+        await #expect(throws: SequencerError.stopped) { try await sequencer.install(snapshot) }
     }
 
     @Test func `leader and follower have the same digest at a verification`() async throws {

@@ -13,7 +13,7 @@ import Testing
 final class HeldWriter: Checkpoints {
     let isDiskFull = Mutex(false)
     let hasOtherWork = Mutex(false)
-    let folds = Mutex<[CommittedFold]>([])
+    let checkpoints = Mutex<[CommittedFold]>([])
     private let waiting = Mutex<RecordWrite?>(nil)
 
     var isIdle: Bool { waiting.withLock { $0 == nil } && !hasOtherWork.withLock { $0 } }
@@ -24,9 +24,9 @@ final class HeldWriter: Checkpoints {
         waiting.withLock { $0 = records }
     }
 
-    func write(_ fold: CommittedFold) {
-        folds.withLock { $0.append(fold) }
-        if let records = fold.state.records.pendingWrite { write(records) }
+    func write(_ committed: CommittedFold) {
+        checkpoints.withLock { $0.append(committed) }
+        if let records = committed.state.records.pendingWrite { write(records) }
     }
 
     func finish() { try? waiting.withLock { $0.take() }?.run() }

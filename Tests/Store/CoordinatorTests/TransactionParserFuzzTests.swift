@@ -70,13 +70,13 @@ struct TransactionParserFuzzTests {
     func agreement(seed: UInt64) throws {
         var generator = DocumentGenerator(seed: seed)
         let parser = TransactionParser()
-        var taken = 0
+        var accepted = 0
         var refused = 0
         for _ in 0..<5_000 {
             let document = generator.next()
             do throws(TransactionParserError) {
                 let submitted = try parser.parse(document, nowMicroseconds: Self.now)
-                taken += 1
+                accepted += 1
                 compare(submitted, document)
             } catch {
                 refused += 1
@@ -87,7 +87,7 @@ struct TransactionParserFuzzTests {
             }
         }
         // The generator must reach both sides, or the test proves nothing.
-        #expect(taken > 500 && refused > 500, "taken \(taken), refused \(refused)")
+        #expect(accepted > 500 && refused > 500, "accepted \(accepted), refused \(refused)")
     }
 
     private func isJSON(_ document: [UInt8]) -> Bool {
@@ -154,7 +154,7 @@ private struct DocumentGenerator {
 
     private mutating func mutate(_ bytes: inout [UInt8]) {
         guard !bytes.isEmpty else { return }
-        let place = Int.random(in: 0..<bytes.count, using: &random)
+        let index = Int.random(in: 0..<bytes.count, using: &random)
         let tokens: [[UInt8]] = [
             Array("\"".utf8), Array("\\".utf8), Array("\\u".utf8), Array("\\uD83D".utf8), Array("\\uDE00".utf8),
             Array(",".utf8),
@@ -163,13 +163,13 @@ private struct DocumentGenerator {
             [0xF0, 0x9F, 0x98, 0x80], [0xFF], [0x0A], Array("true".utf8), Array(":".utf8), [0xEF, 0xBB, 0xBF],
         ]
         switch Int.random(in: 0..<5, using: &random) {
-        case 0: bytes.remove(at: place)
-        case 1: bytes[place] = UInt8.random(in: 0...255, using: &random)
-        case 2: bytes.insert(contentsOf: tokens.randomElement(using: &random)!, at: place)
-        case 3: bytes.removeSubrange(place..<min(bytes.count, place + Int.random(in: 1..<8, using: &random)))
+        case 0: bytes.remove(at: index)
+        case 1: bytes[index] = UInt8.random(in: 0...255, using: &random)
+        case 2: bytes.insert(contentsOf: tokens.randomElement(using: &random)!, at: index)
+        case 3: bytes.removeSubrange(index..<min(bytes.count, index + Int.random(in: 1..<8, using: &random)))
         default:
-            let end = min(bytes.count, place + Int.random(in: 1..<20, using: &random))
-            bytes.insert(contentsOf: Array(bytes[place..<end]), at: Int.random(in: 0...bytes.count, using: &random))
+            let end = min(bytes.count, index + Int.random(in: 1..<20, using: &random))
+            bytes.insert(contentsOf: Array(bytes[index..<end]), at: Int.random(in: 0...bytes.count, using: &random))
         }
     }
 

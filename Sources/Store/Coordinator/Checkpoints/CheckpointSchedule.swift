@@ -21,10 +21,10 @@ package struct CheckpointSchedule {
     /// the checkpoint counts as written.
     ///
     /// - Parameter newestBytes: the size of the newest checkpoint; zero before the first one.
-    package mutating func isDue(at folded: LogIndex, newestBytes: Int, isUrgent: Bool) -> Bool {
-        guard folded > last, isUrgent || isFull(newestBytes: newestBytes) else { return false }
+    package mutating func isDue(at index: LogIndex, newestBytes: Int, isUrgent: Bool) -> Bool {
+        guard index > last, isUrgent || isFull(newestBytes: newestBytes) else { return false }
         bytes = 0
-        last = folded
+        last = index
         return true
     }
 }

@@ -61,9 +61,9 @@ package final class CheckpointWriter: Sendable {
     ///
     /// After a failed write the older checkpoint remains, so the log is kept and a
     /// restart folds more of it.
-    package func write(_ fold: CommittedFold) {
+    package func write(_ committed: CommittedFold) {
         // Released once it is encoded: while it is held, the ledger copies every profile that it changes.
-        let held = Monitor<CommittedFold?>(fold)
+        let held = Monitor<CommittedFold?>(committed)
         inBackground("checkpoint failed") { [self] in
             if let checkpoint = try held.withLock({ try prepare($0.take()!) }) { try writeNow(checkpoint) }
         }
@@ -85,11 +85,11 @@ package final class CheckpointWriter: Sendable {
     package var stateProblem: String? { content.withLock { $0.stateProblem } }
 
     /// Nil if the newest checkpoint on disk is at least as new.
-    private func prepare(_ fold: consuming CommittedFold) throws -> LedgerCheckpoint? {
-        guard fold.index > newestIndex else { return nil }
+    private func prepare(_ committed: consuming CommittedFold) throws -> LedgerCheckpoint? {
+        guard committed.index > newestIndex else { return nil }
         return try LedgerCheckpoint(
-            savingRecordsOf: &fold.state, in: directory, clusterID: clusterID, term: fold.term,
-            membership: fold.membership, pace: pace)
+            savingRecordsOf: &committed.state, in: directory, clusterID: clusterID, term: committed.term,
+            membership: committed.membership, pace: pace)
     }
 
     private func inBackground(_ trouble: Logger.Message, _ work: @escaping @Sendable () throws -> Void) {

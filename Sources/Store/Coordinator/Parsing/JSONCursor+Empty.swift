@@ -2,7 +2,7 @@ import Basics
 
 extension JSONCursor {
     /// Moves past `[]` or `{}`, which PHP and Lua write for nothing. Stays where it is before any other value.
-    mutating func takeEmptyCollection() -> Bool {
+    mutating func skipEmptyCollection() -> Bool {
         var ahead = self
         let isArray = ahead.take(UInt8(ascii: "["))
         guard isArray || ahead.take(UInt8(ascii: "{")) else { return false }

@@ -24,15 +24,15 @@ struct OwnFieldsScan {
             cursor.skipSpace()
             let (name, isTrue) = (cursor.content(of: key), cursor.current == UInt8(ascii: "t"))
             count += 1
-            switch cursor.takeEmptyCollection() ? .null : try cursor.value(depth: 2) {
+            switch cursor.skipEmptyCollection() ? .null : try cursor.value(depth: 2) {
             case .null: count -= 1
             case _ where count > OwnFields.maximumCount: break
             case .string(let text): add(OwnFields.Field(name, cursor.content(of: text).inNormalForm))
             case .number(let text): add(OwnFields.Field(name, cursor.content(of: text), as: .number))
             case .boolean: add(OwnFields.Field(name, isTrue ? "true" : "false", as: .boolean))
             case .array:
-                note(name, "must be a string, a number or a boolean; join the values of an array to one string")
-            case .object: note(name, "must be a string, a number or a boolean; give each part of an object a field")
+                addFault(name, "must be a string, a number or a boolean; join the values of an array to one string")
+            case .object: addFault(name, "must be a string, a number or a boolean; give each part of an object a field")
             }
             cursor.skipSpace()
         } while cursor.take(UInt8(ascii: ","))
@@ -48,18 +48,19 @@ struct OwnFieldsScan {
 
     private mutating func add(_ field: OwnFields.Field) {
         if !OwnFields.isValid(name: field.name) {
-            note(field.name, "must have a name of 1 to \(OwnFields.maximumNameLength) letters of ASCII, digits and _")
+            addFault(
+                field.name, "must have a name of 1 to \(OwnFields.maximumNameLength) letters of ASCII, digits and _")
         } else if !field.value.hasAtMost(characters: OwnFields.maximumValueLength) {
             let count = field.value.unicodeScalars.count
-            note(field.name, "must have at most \(OwnFields.maximumValueLength) characters, has \(count)")
+            addFault(field.name, "must have at most \(OwnFields.maximumValueLength) characters, has \(count)")
         } else if found.contains(where: { $0.name.utf8.count == field.name.utf8.count && $0.name == field.name }) {
-            note(field.name, "appears in the document more than once")
+            addFault(field.name, "appears in the document more than once")
         } else {
             found.append(field)
         }
     }
 
-    private mutating func note(_ name: String, _ reason: String) {
+    private mutating func addFault(_ name: String, _ reason: String) {
         let shown = OwnFields.isValid(name: name) ? name : RuleNames.excerpt(name)
         faults.append(InvalidField(field: "fields.\(shown)", reason: reason))
     }

@@ -92,8 +92,8 @@ package struct StrictDocument: Sendable, Equatable {
             return .array(try array(&cursor, text, depth: depth + 1))
         }
         switch try cursor.value(depth: depth) {
-        case .string(let place): return .string(cursor.content(of: place))
-        case .number(let place): return .number(cursor.content(of: place))
+        case .string(let range): return .string(cursor.content(of: range))
+        case .number(let range): return .number(cursor.content(of: range))
         case .boolean: return .boolean(text[start] == UInt8(ascii: "t"))
         case .null: return .null
         case .array, .object: preconditionFailure("what begins so was read above")

@@ -82,7 +82,7 @@ public struct TransactionBatchParser: Sendable {
         var hasSyntaxFault = false
         var linesOfIDs: [TransactionID: Int] = [:]
         var lines = 0
-        func note(_ found: [InputFault]) {
+        func addFaults(_ found: [InputFault]) {
             total += found.count
             faults += found.prefix(Self.maxReportedFaults - faults.count)
         }
@@ -92,12 +92,14 @@ public struct TransactionBatchParser: Sendable {
             do throws(TransactionParserError) {
                 let submitted = try parser.parse(line, nowMicroseconds: nowMicroseconds)
                 if let id = submitted.id, let first = linesOfIDs.updateValue(number, forKey: id) {
-                    note([InputFault(line: number, field: "transaction_id", detail: "is that of line \(first) again")])
+                    addFaults([
+                        InputFault(line: number, field: "transaction_id", detail: "is that of line \(first) again")
+                    ])
                 }
                 if total == 0 { transactions.append(submitted) }
             } catch {
                 if case .syntax = error { hasSyntaxFault = true }
-                note(error.faults(inLine: number))
+                addFaults(error.faults(inLine: number))
             }
         }
         guard total == 0 else { throw .faults(faults, total: total, hasSyntaxFault: hasSyntaxFault) }

@@ -111,47 +111,47 @@ private struct DocumentScan {
             seen |= 1 << PaymentField.fields.rawValue
             return try own.run(&cursor)
         }
-        let isEmptyCollection = cursor.takeEmptyCollection()
+        let isEmptyCollection = cursor.skipEmptyCollection()
         let value = isEmptyCollection ? .null : try cursor.value()
         guard let field else {
             if takesCourse, string(key) == "course" { return readCourse(value) }
-            noteStray(string(key), "is not a field of a transaction; put your own data into \"fields\"")
+            addStrayFault(string(key), "is not a field of a transaction; put your own data into \"fields\"")
             return
         }
         let bit = UInt32(1) << UInt32(field.rawValue)
         guard seen & bit == 0 else {
-            noteStray(field.name, "appears in the document more than once")
+            addStrayFault(field.name, "appears in the document more than once")
             return
         }
         seen |= bit
         switch value {
         case .string(let text) where isBlank(text): empty |= bit
         case .string where field == .fields:
-            note(field, mustBe(field) + ", not a string")
+            addFault(field, mustBe(field) + ", not a string")
         case .string(let text):
             texts[field.rawValue] = text
         case .number(let text):
             if field == .amount || (field.takesIntegers && JSONNumber.isInteger(slice(text))) {
                 texts[field.rawValue] = text
             } else {
-                note(field, mustBe(field) + ", not " + (field.takesIntegers ? JSONNumber.nonInteger : "a number"))
+                addFault(field, mustBe(field) + ", not " + (field.takesIntegers ? JSONNumber.nonInteger : "a number"))
             }
         case .null: if isEmptyCollection { empty |= bit }
         case .boolean:
-            note(field, mustBe(field) + ", not a boolean")
+            addFault(field, mustBe(field) + ", not a boolean")
         case .array:
-            note(field, mustBe(field) + ", not an array")
+            addFault(field, mustBe(field) + ", not an array")
         case .object:
-            note(field, mustBe(field) + ", not an object")
+            addFault(field, mustBe(field) + ", not an object")
         }
     }
 
     private mutating func readCourse(_ value: JSONValue) {
-        if hasSeenCourse { return noteStray("course", "appears in the document more than once") }
+        if hasSeenCourse { return addStrayFault("course", "appears in the document more than once") }
         hasSeenCourse = true
         if case .null = value { return }
         guard case .string(let text) = value, let named = isBlank(text) ? course : Course(name: string(text)) else {
-            return noteStray("course", "must be one of \(Course.allCases.map(\.name).joined(separator: ", "))")
+            return addStrayFault("course", "must be one of \(Course.allCases.map(\.name).joined(separator: ", "))")
         }
         course = named
     }
@@ -172,12 +172,12 @@ private struct DocumentScan {
         return JSONUnescape.bytes(of: slice(key)).withUnsafeBytes { PaymentField(name: $0) }
     }
 
-    private mutating func note(_ field: PaymentField, _ reason: String) {
+    private mutating func addFault(_ field: PaymentField, _ reason: String) {
         wrong |= 1 << UInt32(field.rawValue)
         faults.append(InvalidField(field: field.name, reason: reason))
     }
 
-    private mutating func noteStray(_ name: String, _ reason: String) {
+    private mutating func addStrayFault(_ name: String, _ reason: String) {
         guard strayFaults.count < TransactionParser.maxReportedFaults else { return }
         var shown = name
         if name.utf8.count > 64 { shown = String(name.unicodeScalars.prefix(32).map(Character.init)) + "…" }
@@ -232,9 +232,9 @@ private struct DocumentScan {
         for field in [PaymentField.amount, .currency, .merchant] where !isWrong(field) && !isPresent(field) {
             guard field.isRequired(for: kind) || (hasMoney && field.limit == nil) else { continue }
             if empty >> field.rawValue & 1 == 1 {
-                note(field, "must not be empty")
+                addFault(field, "must not be empty")
             } else {
-                note(field, isSeen(field) ? "is required and must not be null" : "is required")
+                addFault(field, isSeen(field) ? "is required and must not be null" : "is required")
             }
         }
     }
@@ -246,7 +246,7 @@ private struct DocumentScan {
         guard let text = present(.country) else { return nil }
         if let country = Country.meant(by: Array(text.inNormalForm.utf8)) { return country }
         if placeholders().contains(text.inNormalForm, in: .country) { return nil }
-        note(.country, "must be a country of ISO 3166, such as \"US\", \"USA\", 840 or \"United States\"")
+        addFault(.country, "must be a country of ISO 3166, such as \"US\", \"USA\", 840 or \"United States\"")
         return nil
     }
 
@@ -263,7 +263,7 @@ private struct DocumentScan {
         do throws(UnknownCode) {
             return Currency(tag: try CurrencyTag.named(string(text).inNormalForm))
         } catch {
-            note(.currency, "must be a currency code of ISO 4217, such as \"EUR\"\(error.hint)")
+            addFault(.currency, "must be a currency code of ISO 4217, such as \"EUR\"\(error.hint)")
             return nil
         }
     }
@@ -276,7 +276,7 @@ private struct DocumentScan {
                 try Amount.parse(decimal: content, currency: currency)
             }
         } catch {
-            note(.amount, error.reason)
+            addFault(.amount, error.reason)
             return nil
         }
     }
@@ -285,7 +285,7 @@ private struct DocumentScan {
         let text = texts[PaymentField.occurredAt.rawValue]
         guard text.isPresent else { return nil }
         if let time = withContent(text, { RFC3339.microseconds(from: $0) }) { return time }
-        note(.occurredAt, "must be a time of RFC 3339 with an offset, such as \"2026-11-22T13:45:00.25Z\"")
+        addFault(.occurredAt, "must be a time of RFC 3339 with an offset, such as \"2026-11-22T13:45:00.25Z\"")
         return nil
     }
 
@@ -293,7 +293,7 @@ private struct DocumentScan {
         let text = texts[PaymentField.transactionID.rawValue]
         guard text.isPresent else { return nil }
         if let id = withContent(text, { TransactionID(utf8: $0) }) { return id }
-        note(.transactionID, "must be \"txn_\" and a ULID of 26 characters")
+        addFault(.transactionID, "must be \"txn_\" and a ULID of 26 characters")
         return nil
     }
 
@@ -305,7 +305,7 @@ private struct DocumentScan {
             if content.first == UInt8(ascii: "-") { return "must not be negative" }
             return Amount.isNumber(content) ? nil : "must be a plain decimal number"
         }
-        if let reason { note(.amount, reason) }
+        if let reason { addFault(.amount, reason) }
     }
 
     private func isWrong(_ field: PaymentField) -> Bool { wrong >> UInt32(field.rawValue) & 1 == 1 }

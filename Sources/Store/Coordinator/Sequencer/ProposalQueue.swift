@@ -108,7 +108,7 @@ struct ProposalQueue {
     /// Moves the proposals of the next entry to the head of the queue.
     ///
     /// - Parameter holdsBulk: proposals with many rows must wait for PostgreSQL.
-    mutating func giveTurn(at now: Int64, holdsBulk: Bool) {
+    mutating func selectNextEntry(at now: Int64, holdsBulk: Bool) {
         if pausedUntil.take() != nil, waiting.contains(where: \.endsRebuild) { return moveToHead { $0.endsRebuild } }
         func isOther(_ queued: QueuedProposal) -> Bool { !queued.isDecisions && !(holdsBulk && queued.proposal.isBulk) }
         let other = waiting.first(where: isOther)
@@ -150,7 +150,7 @@ struct ProposalQueue {
         return records >= limits.recordsOfSecondEntry
     }
 
-    mutating func noteEntry(records: Int, at now: Int64) { lastEntry = (now, records) }
+    mutating func recordEntry(records: Int, at now: Int64) { lastEntry = (now, records) }
 
     /// How much longer the proposals should wait for more; nil if their entry is due now.
     func millisecondsToGather(at now: Int64) -> Int? {

@@ -40,9 +40,9 @@ package final class RecentPayments: Sendable {
         var bytes = 0
 
         /// `bytes` stays, as the page's share of the cache.
-        mutating func removePayments(where isMeant: (Payment) -> Bool) {
+        mutating func removePayments(where isSelected: (Payment) -> Bool) {
             let count = payments.count
-            payments.removeAll(where: isMeant)
+            payments.removeAll(where: isSelected)
             guard payments.count < count else { return }
             positions = Dictionary(zip(payments.map(\.record.id), payments.indices)) { _, newest in newest }
             references = references.filter { positions[$0.value] != nil }
@@ -89,7 +89,7 @@ package final class RecentPayments: Sendable {
     package func removeAll() { pages.withLock { $0 = [] } }
 
     /// To be called for each committed entry, in order.
-    package func fold(_ command: Command) {
+    package func apply(_ command: Command) {
         pages.withLock { pages in
             switch command {
             case .transactions(_, let groups, let models):
@@ -101,13 +101,13 @@ package final class RecentPayments: Sendable {
                     guard let (page, position) = Self.find(review.id, in: pages) else { continue }
                     pages[page].payments[position].standing = review.standing
                 }
-            case .change(let time, _, let change): Self.fold(change, at: time, &pages)
+            case .change(let time, _, let change): Self.apply(change, at: time, &pages)
             case .outcomes, .labels, .import, .verify, .audit, .answer: break
             }
             for report in command.reports {
                 switch report.content {
-                case .outcome(let outcome): Self.fold(outcome, &pages)
-                case .label(let label): Self.fold(label, &pages)
+                case .outcome(let outcome): Self.apply(outcome, &pages)
+                case .label(let label): Self.apply(label, &pages)
                 }
             }
             var bytes = pages.indices.reduce(0) { $0 + pages[$1].bytes }
@@ -143,7 +143,7 @@ package final class RecentPayments: Sendable {
         page.payments.append(payment)
     }
 
-    private static func fold(_ outcome: LedgerOutcome, _ pages: inout Deque<Page>) {
+    private static func apply(_ outcome: LedgerOutcome, _ pages: inout Deque<Page>) {
         guard let (page, position) = find(outcome.report.id, in: pages) else { return }
         pages[page].payments[position].outcome = outcome.report
         guard let amendment = outcome.amendment else { return }
@@ -152,7 +152,7 @@ package final class RecentPayments: Sendable {
         if let reference = amendment.reference { pages[page].references[reference] = outcome.report.id }
     }
 
-    private static func fold(_ label: LedgerLabel, _ pages: inout Deque<Page>) {
+    private static func apply(_ label: LedgerLabel, _ pages: inout Deque<Page>) {
         guard let (page, position) = find(label.id, in: pages) else { return }
         let time = label.labelledAtMicroseconds
         pages[page].payments[position].verdict = label.verdict
@@ -160,7 +160,7 @@ package final class RecentPayments: Sendable {
         pages[page].payments[position].labelledAtMicroseconds = time
     }
 
-    private static func fold(_ change: any Change, at time: Int64, _ pages: inout Deque<Page>) {
+    private static func apply(_ change: any Change, at time: Int64, _ pages: inout Deque<Page>) {
         if case .activate? = change as? KeyChange { pages = [] }
         if change is ImportDeletion {
             // Imported payments are not here, but the import may have labelled one that came live.

@@ -20,7 +20,7 @@ extension Sequencer {
     }
 
     /// Takes an imported batch as one entry, after a look-up of what memory does not cover.
-    func take(_ next: QueuedProposal, _ batch: ProposedImport, term: Term) throws {
+    func proposeImport(_ batch: ProposedImport, of next: QueuedProposal, term: Term) throws {
         let labels = batch.labels.map(\.label)
         let mark = ImportLookUp.Mark(
             term: term, sequence: lastImportSequence)
@@ -36,7 +36,8 @@ extension Sequencer {
                 mark: mark, mayBeDeleted: speculations.isEmpty ? mayBeDeleted : [], deletions: state.privacy.deletions,
                 waits: waits)
             return lookUp(
-                LookUp(ids: Array(mayBeDeleted), payments: labels.map(\.id), atLeast: waits ? folded : .zero), for: next
+                LookUp(ids: Array(mayBeDeleted), payments: labels.map(\.id), atLeast: waits ? lastApplied : .zero),
+                for: next
             )
         }
         let known = next.known ?? KnownDuplicates.none
@@ -47,20 +48,20 @@ extension Sequencer {
             .filter { !state.wasStored($0, afterDeletions: next.imported?.deletions ?? .max) }
         do throws(LedgerError) {
             let before = state.completing(stored)
-            let taken = try state.proposeImport(
+            let update = try state.proposeImport(
                 batch, deleted: deleted, stored: before, nowMicroseconds: now, sealer: sealer,
                 judge: judge
             )
-            let after = before.after(taken.command)
+            let after = before.after(update.command)
             var closing: [ProposedReview] = []
-            if case .import(_, let entry)? = taken.command {
+            if case .import(_, let entry)? = update.command {
                 lastImportSequence = sequence + 1
                 // A label may be about a payment that came live, and then closes its alert like any other.
                 let news = Set(entry.labels.lazy.map(\.label).filter { $0.verdict != $0.previous }.map(\.id))
                 closing = state.reviewsThatClose(
                     alertsOf: labels, labels.map { news.contains($0.id) ? .changed : .unchanged }, known: after)
             }
-            try conclude(taken, .import(taken.outcome), of: [next], closing: closing, known: after, term: term)
+            try replicate(update, .import(update.outcome), of: [next], closing: closing, known: after, term: term)
         } catch {
             logger.error("refused an import that can't be opened", metadata: ["error": "\(error)"])
             next.reply(.refused(.unreadable))

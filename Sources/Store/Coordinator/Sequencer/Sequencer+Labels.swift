@@ -14,11 +14,11 @@ extension Sequencer {
     }
 
     /// Proposes the labels at the head of the queue. Those without an answer to their look-up leave the queue for one.
-    func takeLabels(term: Term) throws {
+    func proposeLabels(term: Term) throws {
         var ready: [LookedUpLabels] = []
         var count = 0
         var bytes = 0
-        // A numbered proposal is taken alone, and only after `takeNext` has looked for its first answer.
+        // A numbered proposal is taken alone, and only after `proposeNextEntry` has looked for its first answer.
         var isNumberedDue = true
         gathering: while let next = queue.first, case .labels(let own) = next.proposal,
             ready.first?.proposal.request == nil
@@ -29,7 +29,7 @@ extension Sequencer {
             case .missing:
                 // Labels with an answer go first, to keep the order.
                 guard ready.isEmpty else { break gathering }
-                lookUp(LookUp(payments: ids, atLeast: folded), for: queue.removeFirst())
+                lookUp(LookUp(payments: ids, atLeast: lastApplied), for: queue.removeFirst())
             case .behind: queue.removeFirst().reply(.refused(.lookUpUnavailable))
             case .valid(let known):
                 // The entry will hold the bodies of the payments too.
@@ -39,10 +39,10 @@ extension Sequencer {
                 ready.append(LookedUpLabels(proposal: queue.removeFirst(), labels: own, known: known))
             }
         }
-        if !ready.isEmpty { try take(ready, term: term) }
+        if !ready.isEmpty { try proposeEntry(ofLabels: ready, term: term) }
     }
 
-    private func take(_ ready: [LookedUpLabels], term: Term) throws {
+    private func proposeEntry(ofLabels ready: [LookedUpLabels], term: Term) throws {
         let proposals = ready.map(\.proposal)
         let labels = ready.flatMap(\.labels)
         var known = ready[0].known
@@ -54,31 +54,31 @@ extension Sequencer {
         }
         do throws(LedgerError) {
             known = state.completing(known)
-            let taken = try state.proposeLabels(labels, known: known, nowMicroseconds: now, sealer: sealer)
-            known = known.after(taken.command)
-            let closing = state.reviewsThatClose(alertsOf: labels, taken.outcome, known: known)
-            try conclude(taken, .labels(taken.outcome), of: proposals, closing: closing, known: known, term: term)
+            let update = try state.proposeLabels(labels, known: known, nowMicroseconds: now, sealer: sealer)
+            known = known.after(update.command)
+            let closing = state.reviewsThatClose(alertsOf: labels, update.outcome, known: known)
+            try replicate(update, .labels(update.outcome), of: proposals, closing: closing, known: known, term: term)
         } catch {
             guard error.group != nil else { throw error }
             logger.error("refused labels of what can't be opened", metadata: ["error": "\(error)"])
             // Take them one by one, so that only the labels of the unreadable payment are refused.
             guard proposals.count > 1 else { return proposals[0].reply(.refused(.unreadable)) }
-            for one in ready { try take([one], term: term) }
+            for one in ready { try proposeEntry(ofLabels: [one], term: term) }
         }
     }
 
-    func take(_ next: QueuedProposal, _ reviews: [ProposedReview], term: Term) throws {
+    func proposeReviews(_ reviews: [ProposedReview], of next: QueuedProposal, term: Term) throws {
         let ids = reviews.map(\.id)
         let known: KnownPayments
         switch storedPayments(ids, of: next) {
-        case .missing: return lookUp(LookUp(payments: ids, atLeast: folded), for: next)
+        case .missing: return lookUp(LookUp(payments: ids, atLeast: lastApplied), for: next)
         case .behind: return next.reply(.refused(.lookUpUnavailable))
         case .valid(let answer): known = answer
         }
         do throws(LedgerError) {
-            let taken = try state.proposeReviews(
+            let update = try state.proposeReviews(
                 reviews, known: known, nowMicroseconds: now, sealer: sealer)
-            conclude(taken, .reviews(taken.outcome), of: [next], term: term)
+            replicate(update, .reviews(update.outcome), of: [next], term: term)
         } catch {
             guard error.group != nil else { throw error }
             logger.error("refused a review of what can't be opened", metadata: ["error": "\(error)"])

@@ -9,25 +9,25 @@ import Synchronization
 
 /// Follows committed entries and changes of leadership.
 extension Sequencer {
-    func foldCommitted() throws {
-        while folded < committed, !speculations.isEmpty || makeRoom() {
-            let entries = try consensus.entries(from: folded.next, through: committed, maxBytes: 1 << 20)
-            precondition(entries.first?.index == folded.next, "the log gives the entry after the last folded one")
+    func applyCommitted() throws {
+        while lastApplied < committed, !speculations.isEmpty || makeRoom() {
+            let entries = try consensus.entries(from: lastApplied.next, through: committed, maxBytes: 1 << 20)
+            precondition(entries.first?.index == lastApplied.next, "the log gives the entry after the last applied one")
             for entry in entries {
-                try fold(entry)
-                folded = entry.index
+                try apply(entry)
+                lastApplied = entry.index
                 foldedTerm = entry.term
             }
-            if folded < committed { try publish() }
+            if lastApplied < committed { try publish() }
         }
         try publish()
         saveIfDue()
     }
 
-    private func fold(_ entry: LogEntry) throws {
+    private func apply(_ entry: LogEntry) throws {
         saver.schedule.noteFolded(bytes: entry.payload.count)
         switch entry.kind {
-        case .command: try foldCommand(entry)
+        case .command: try applyCommand(entry)
         case .membership:
             guard let membership = Membership(decoding: entry.payload) else {
                 throw SequencerError.unreadableMembership(index: entry.index)
@@ -38,7 +38,7 @@ extension Sequencer {
         }
     }
 
-    private func foldCommand(_ entry: LogEntry) throws {
+    private func applyCommand(_ entry: LogEntry) throws {
         if case .leading(let term) = leadership, entry.term == term {
             guard let speculation = speculations.popFirst() else {
                 preconditionFailure("entry \(entry.index) of this leader's own term was not prepared by it")
@@ -50,7 +50,7 @@ extension Sequencer {
             database.offer(opened, at: entry.index)
         }
         if case .verify = command { computeDigest(at: entry.index) }
-        noteCommitted(command, at: entry.index)
+        recordCommit(command, at: entry.index)
     }
 
     private func confirm(_ speculation: Speculation, at index: LogIndex) {
@@ -61,7 +61,7 @@ extension Sequencer {
             state.advance(to: index)
             computeDigest(at: index)
         }
-        noteCommitted(speculation.command, at: index)
+        recordCommit(speculation.command, at: index)
         for (reply, outcome) in speculation.replies { reply(.committed(index, outcome)) }
         for reader in speculation.readers { reader.deliver() }
     }
@@ -70,11 +70,11 @@ extension Sequencer {
         digests.compute(committedFold.state, at: index, usesThreads: usesThreads)
     }
 
-    private func noteCommitted(_ command: Command, at index: LogIndex) {
+    private func recordCommit(_ command: Command, at index: LogIndex) {
         database.backgroundShare.noteDecisions(ofRequests: command.liveRequestCount)
         database.backgroundShare.noteBatches(ofPayments: command.batchedPaymentCount)
         database.expect(rows: command.rowCount, isAwaited: command.isAwaited, at: index)
-        recentPayments.fold(command)
+        recentPayments.apply(command)
         lag.add(rows: command.rowCount, at: index)
     }
 
@@ -84,20 +84,20 @@ extension Sequencer {
         let control = speculations.lazy.compactMap(\.undo).first?.control ?? state.control
         try control.rotation?.activate(in: sealer)
         published.withLock { $0 = control }
-        database.follow(control.timeline, at: folded)
+        database.follow(control.timeline, at: lastApplied)
         if control.clusterVersion.rawValue != version.load(ordering: .relaxed) {
             version.store(control.clusterVersion.rawValue, ordering: .releasing)
             consensus.upgradeLog(to: control.clusterVersion)
         }
         publishedTime.store(state.timeMicroseconds, ordering: .relaxed)
         publishedTerm.store(foldedTerm.rawValue, ordering: .releasing)
-        publishedIndex.store(folded.rawValue, ordering: .releasing)
+        publishedIndex.store(lastApplied.rawValue, ordering: .releasing)
     }
 
     func saveIfDue(isUrgent: Bool = false) {
         if saver.advance(&state, isUrgent: isUrgent) { saver.write(committedFold) }
         publishRecords()
-        noteWriteWait(isWaiting: state.records.isFull)
+        updateWriteWait(isWaiting: state.records.isFull)
     }
 
     private func publishRecords() {
@@ -112,7 +112,7 @@ extension Sequencer {
         withExtendedLifetime(replaced) {}
     }
 
-    private func noteWriteWait(isWaiting: Bool) {
+    private func updateWriteWait(isWaiting: Bool) {
         writeWait.withLock { wait in
             guard isWaiting != (wait.since != nil) else { return }
             if let since = wait.since { wait.earlier += .now - since }
@@ -135,20 +135,20 @@ extension Sequencer {
         return CommittedFold(state: committed, term: foldedTerm, membership: membership)
     }
 
-    package func replaceFold(by fold: CommittedFold) throws {
+    package func replaceFold(by snapshot: CommittedFold) throws {
         guard case .follower = leadership else { throw SequencerError.leads }
-        precondition(speculations.isEmpty, "a follower's fold runs ahead of nothing")
-        guard fold.index > folded else { return }
-        state = fold.state
+        precondition(speculations.isEmpty, "a follower has no uncommitted changes")
+        guard snapshot.index > lastApplied else { return }
+        state = snapshot.state
         recentPayments.removeAll()
-        folded = fold.index
-        foldedTerm = fold.term
-        membership = fold.membership
-        committed = max(committed, folded)
+        lastApplied = snapshot.index
+        foldedTerm = snapshot.term
+        membership = snapshot.membership
+        committed = max(committed, lastApplied)
         publishRecords()
-        lag.forget(through: folded)
-        saver.restart(after: folded)
-        logger.info("fold replaced by a snapshot's", metadata: ["index": "\(folded)", "term": "\(foldedTerm)"])
+        lag.forget(through: lastApplied)
+        saver.restart(after: lastApplied)
+        logger.info("fold replaced by a snapshot's", metadata: ["index": "\(lastApplied)", "term": "\(foldedTerm)"])
         try publish()
     }
 
@@ -173,12 +173,12 @@ extension Sequencer {
 
     /// Folds what is committed, as far as the cache has room.
     func catchUp() throws {
-        try foldCommitted()
-        if case .catchingUp(let term) = leadership, folded >= committed {
+        try applyCommitted()
+        if case .catchingUp(let term) = leadership, lastApplied >= committed {
             // All entries of earlier leaders are committed by now, and this term has only its no-op. So the fold equals
             // the log, and the next entry is the one that this node proposes next.
             leadership = .leading(term)
-            logger.info("leading", metadata: ["term": "\(term)", "folded": "\(folded)"])
+            logger.info("leading", metadata: ["term": "\(term)", "folded": "\(lastApplied)"])
         }
         // The leader's jobs need the settings that the founding brings.
         if case .leading(let term) = leadership, notices.term != term, published.withLock({ $0.isCurrent }) {

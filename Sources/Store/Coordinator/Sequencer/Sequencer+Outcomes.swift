@@ -9,10 +9,10 @@ import Security
 /// Those of older payments are looked up first, as labels are.
 extension Sequencer {
     /// Takes the outcomes at the head of the queue.
-    func takeOutcomes(term: Term) {
+    func proposeOutcomes(term: Term) {
         var proposals: [QueuedProposal] = []
         var reports: [OutcomeReport] = []
-        var known = KnownPayments(through: folded)
+        var known = KnownPayments(through: lastApplied)
         var bytes = 0
         while let next = queue.first, case .outcomes(let own) = next.proposal {
             bytes += next.proposal.byteCount
@@ -22,12 +22,12 @@ extension Sequencer {
             }
             guard addRecentPayments(of: own, to: &known) else {
                 guard proposals.isEmpty else { break }
-                return takeAfterLookUp(queue.removeFirst(), own, term: term)
+                return proposeAfterLookUp(queue.removeFirst(), own, term: term)
             }
             proposals.append(queue.removeFirst())
             reports += own
         }
-        take(reports, of: proposals, known: known, term: term)
+        proposeEntry(ofOutcomes: reports, from: proposals, known: known, term: term)
     }
 
     /// Such a proposal gets its first answer when it is at the head of the queue.
@@ -44,26 +44,26 @@ extension Sequencer {
         return recentPayments.add(reports.map(\.id), to: &known).allSatisfy { state.fingerprint(of: $0) == nil }
     }
 
-    private func takeAfterLookUp(_ next: QueuedProposal, _ reports: [OutcomeReport], term: Term) {
+    private func proposeAfterLookUp(_ next: QueuedProposal, _ reports: [OutcomeReport], term: Term) {
         let ids = reports.map(\.id)
         switch storedPayments(ids, of: next) {
-        case .missing: lookUp(LookUp(payments: ids, atLeast: folded), for: next)
+        case .missing: lookUp(LookUp(payments: ids, atLeast: lastApplied), for: next)
         case .valid(let known):
-            take(reports, of: [next], known: known, term: term)
+            proposeEntry(ofOutcomes: reports, from: [next], known: known, term: term)
         case .behind: next.reply(.refused(.lookUpUnavailable))
         }
     }
 
-    private func take(
-        _ reports: [OutcomeReport], of proposals: [QueuedProposal], known: KnownPayments,
+    private func proposeEntry(
+        ofOutcomes reports: [OutcomeReport], from proposals: [QueuedProposal], known: KnownPayments,
         term: Term
     ) {
         queue.sharedOutcomesAt = reports.count > 1 ? clock.monotonic() : nil
         do throws(LedgerError) {
-            let taken = try state.proposeOutcomes(
+            let update = try state.proposeOutcomes(
                 reports, known: known, nowMicroseconds: now, sealer: sealer)
-            let closing = state.reviewsThatClose(alertsOf: reports, taken.outcome, known: known, sealer: sealer)
-            try conclude(taken, .outcomes(taken.outcome), of: proposals, closing: closing, known: known, term: term)
+            let closing = state.reviewsThatClose(alertsOf: reports, update.outcome, known: known, sealer: sealer)
+            try replicate(update, .outcomes(update.outcome), of: proposals, closing: closing, known: known, term: term)
         } catch {
             guard proposals.count == 1 else { return queue.separate(proposals) }
             logger.error("refused outcomes of what can't be opened", metadata: ["error": "\(error)"])

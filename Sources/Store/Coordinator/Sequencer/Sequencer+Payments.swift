@@ -34,7 +34,7 @@ extension Sequencer {
     }
 
     /// Takes as many waiting groups as one entry may hold.
-    func takeGroups(term: Term) throws {
+    func proposePayments(term: Term) throws {
         var entry = SharedEntry(
             maximumRecords: queue.maximumRecords(at: clock.monotonic()), maximumBytes: limits.bytesPerEntry)
         let areDecisions = queue.isTurnOfDecisions
@@ -43,7 +43,7 @@ extension Sequencer {
             let older = recentPayments.add(state.storedPayments(reportedIn: groups), to: &entry.known)
             guard older.isEmpty || next.wasLookedUp else {
                 guard entry.proposals.isEmpty else { break }
-                return lookUp(LookUp(payments: older, atLeast: folded), for: queue.removeFirst())
+                return lookUp(LookUp(payments: older, atLeast: lastApplied), for: queue.removeFirst())
             }
             // A stream asks once. Without a valid answer those reports wait, and its payments go on.
             if !older.isEmpty, case .valid(let stored) = storedPayments(older, of: next) {
@@ -55,16 +55,16 @@ extension Sequencer {
             entry.append(queue.removeFirst())
         }
         guard !entry.proposals.isEmpty else { return }
-        addRiders(to: &entry)
+        addWaitingReports(to: &entry)
         if !entry.known.payments.isEmpty { entry.known.distrustsClock = clock.agreedTime == nil }
-        try take(entry.proposals, known: entry.known, term: term)
+        try proposeEntry(ofPayments: entry.proposals, known: entry.known, term: term)
     }
 
     /// Adds the waiting requests with outcomes or labels that need no look-up, and no review afterwards.
-    private func addRiders(to entry: inout SharedEntry) {
+    private func addWaitingReports(to entry: inout SharedEntry) {
         // `RecentPayments` has only what is committed.
         guard speculations.isEmpty else { return }
-        var riders: [Int] = []
+        var added: [Int] = []
         for (index, next) in queue.all.enumerated() {
             guard next.proposal.isOutcomes || next.request == nil, let reports = next.proposal.reports,
                 entry.hasRoom(for: next), !repeatsRequest(next, after: entry.proposals),
@@ -72,18 +72,18 @@ extension Sequencer {
                 reports.allSatisfy({ !$0.mayCloseAlert || entry.known.payments[$0.id]?.alert == nil })
             else { continue }
             entry.append(next)
-            riders.append(index)
+            added.append(index)
         }
-        guard !riders.isEmpty else { return }
-        queue.remove(at: riders)
+        guard !added.isEmpty else { return }
+        queue.remove(at: added)
         queue.sharedOutcomesAt = clock.monotonic()
     }
 
-    private func take(_ proposals: [QueuedProposal], known: KnownPayments, term: Term) throws {
+    private func proposeEntry(ofPayments proposals: [QueuedProposal], known: KnownPayments, term: Term) throws {
         let groups = proposals.flatMap(\.proposal.groups)
         do throws(LedgerError) {
-            let taken = try state.propose(groups, known: known, nowMicroseconds: now, sealer: sealer, judge: judge)
-            conclude(taken, .groups(taken.outcome), of: proposals, term: term)
+            let update = try state.propose(groups, known: known, nowMicroseconds: now, sealer: sealer, judge: judge)
+            replicate(update, .groups(update.outcome), of: proposals, term: term)
         } catch {
             guard let unreadable = error.group else { throw error }
             // Only the request whose body can't be decrypted is refused.
@@ -91,7 +91,9 @@ extension Sequencer {
             let owners = proposals.indices.flatMap { repeatElement($0, count: proposals[$0].proposal.groups.count) }
             var others = proposals
             others.remove(at: owners[unreadable]).reply(.refused(.unreadable))
-            if others.contains(where: \.proposal.isPayments) { return try take(others, known: known, term: term) }
+            if others.contains(where: \.proposal.isPayments) {
+                return try proposeEntry(ofPayments: others, known: known, term: term)
+            }
             queue.separate(others)
         }
     }

@@ -7,7 +7,7 @@ import Synchronization
 
 /// Orders new proposals while this node leads.
 extension Sequencer {
-    func takeWaiting() throws {
+    func proposeWaiting() throws {
         guard case .leading(let term) = leadership else { return }
         guard state.control.isCurrent else { return try foundCluster(term: term) }
         try removeEndedEntries(term: term)
@@ -18,8 +18,8 @@ extension Sequencer {
                 return queue.refuseAll(as: .overloaded)
             }
             guard !isHeld(), millisecondsToGather == nil else { return }
-            queue.giveTurn(at: clock.monotonic(), holdsBulk: isHeldByPostgres())
-            try takeNext(term: term)
+            queue.selectNextEntry(at: clock.monotonic(), holdsBulk: isHeldByPostgres())
+            try proposeNextEntry(term: term)
             // A label in that entry may have ended an allowance.
             if state.registry.hasRevokedEntries { try removeEndedEntries(term: term) }
         }
@@ -36,8 +36,10 @@ extension Sequencer {
     private func foundCluster(term: Term) throws {
         guard state.clusterVersion == .initial, speculations.isEmpty, clock.standing != .unknown else { return }
         now = clock.now
-        let taken = try takeOwn(founding, as: VersionChange.founder)
-        conclude(taken, .change(taken.outcome), of: [own(.change(author: VersionChange.founder, founding))], term: term)
+        let update = try applyOwnChange(founding, as: VersionChange.founder)
+        replicate(
+            update, .change(update.outcome), of: [ownProposal(.change(author: VersionChange.founder, founding))],
+            term: term)
     }
 
     var millisecondsToGather: Int? { queue.millisecondsToGather(at: clock.monotonic()) }
@@ -63,14 +65,17 @@ extension Sequencer {
                 time > 0 && state.control.hasEndedAccess(at: time)
                 ? AccessChange.expire : state.registry.removalOfEnded(at: time)
             guard let change else { return }
-            let taken = try takeOwn(change)
-            guard taken.command != nil else { return }
-            conclude(taken, .change(taken.outcome), of: [own(.change(author: "redoubt", change))], term: term)
+            let update = try applyOwnChange(change)
+            guard update.command != nil else { return }
+            replicate(
+                update, .change(update.outcome), of: [ownProposal(.change(author: "redoubt", change))], term: term)
         }
     }
 
     /// An end needs no second person.
-    private func takeOwn<Kind: Change>(_ change: Kind, as author: String = "redoubt") throws -> Taken<EncodedOutcome> {
+    private func applyOwnChange<Kind: Change>(_ change: Kind, as author: String = "redoubt") throws -> Taken<
+        EncodedOutcome
+    > {
         try state.propose(change, by: leaderView(), author: author, nowMicroseconds: now)
             .map { EncodedOutcome($0, of: Kind.self) }
     }
@@ -87,10 +92,10 @@ extension Sequencer {
     }
 
     /// What the leader proposes by itself. Nobody waits for the answer.
-    private func own(_ proposal: Proposal) -> QueuedProposal { QueuedProposal(proposal: proposal) { _ in } }
+    private func ownProposal(_ proposal: Proposal) -> QueuedProposal { QueuedProposal(proposal: proposal) { _ in } }
 
     /// Takes as many waiting proposals as one entry may hold.
-    private func takeNext(term: Term) throws {
+    private func proposeNextEntry(term: Term) throws {
         if let key = state.rotation?.key { try queue.reseal(to: key, sealer) }
         guard let next = queue.first else { return }
         now = clock.now
@@ -98,22 +103,22 @@ extension Sequencer {
             return answer(queue.removeFirst(), with: first.answer, at: first.index, term: term)
         }
         switch next.proposal {
-        case .outcomes: takeOutcomes(term: term)
-        case .groups: try takeGroups(term: term)
-        case .labels: try takeLabels(term: term)
-        case .import(let batch): try take(queue.removeFirst(), batch, term: term)
-        case .reviews(let reviews): try take(queue.removeFirst(), reviews, term: term)
+        case .outcomes: proposeOutcomes(term: term)
+        case .groups: try proposePayments(term: term)
+        case .labels: try proposeLabels(term: term)
+        case .import(let batch): try proposeImport(batch, of: queue.removeFirst(), term: term)
+        case .reviews(let reviews): try proposeReviews(reviews, of: queue.removeFirst(), term: term)
         case .change(let author, let change, let precondition):
             queue.removeFirst()
             let leader = leaderView(if: precondition)
-            guard let taken = try? state.proposeAny(change, by: leader, author: author, nowMicroseconds: now) else {
+            guard let update = try? state.proposeAny(change, by: leader, author: author, nowMicroseconds: now) else {
                 return next.reply(.refused(.unreadable))
             }
-            conclude(taken, .change(taken.outcome), of: [next], term: term)
+            replicate(update, .change(update.outcome), of: [next], term: term)
         case .audit(let batch):
-            conclude(state.proposeAudit(batch, nowMicroseconds: now), .nothing, of: [queue.removeFirst()], term: term)
-        case .answer: conclude(Taken(()), .nothing, of: [queue.removeFirst()], term: term)
-        case .numbered: preconditionFailure("the number is taken off when it is submitted")
+            replicate(state.proposeAudit(batch, nowMicroseconds: now), .nothing, of: [queue.removeFirst()], term: term)
+        case .answer: replicate(Taken(()), .nothing, of: [queue.removeFirst()], term: term)
+        case .numbered: preconditionFailure("the number is removed when it is submitted")
         case .verification(let id):
             queue.removeFirst()
             // Only changes of the fold advance its time, because the fold and PostgreSQL use it to decide which keys to
@@ -121,7 +126,7 @@ extension Sequencer {
             let time = state.timeMicroseconds
             let command = Command.verify(timeMicroseconds: time, id: id)
             onTake?(Take(proposal: next.proposal, outcome: .nothing, command: command, timeMicroseconds: time))
-            propose(command, as: command.encode(), undo: nil, replies: [(next.reply, .nothing)], term: term)
+            appendToLog(command, as: command.encode(), undo: nil, replies: [(next.reply, .nothing)], term: term)
         }
     }
 
@@ -139,21 +144,21 @@ extension Sequencer {
     }
 
     /// Proposes what has changed, and answers the proposals when that is committed.
-    func conclude<Outcome>(
-        _ taken: Taken<Outcome>, _ outcome: ProposalOutcome, of proposals: [QueuedProposal], term: Term
+    func replicate<Outcome>(
+        _ update: Taken<Outcome>, _ outcome: ProposalOutcome, of proposals: [QueuedProposal], term: Term
     ) {
-        conclude(taken, outcome, of: proposals, replies: replies(to: proposals, outcome), term: term)
+        replicate(update, outcome, of: proposals, replies: replies(to: proposals, outcome), term: term)
     }
 
     /// The same for labels, whose answers also wait for the reviews that close their alerts.
-    func conclude<Outcome>(
-        _ taken: Taken<Outcome>, _ outcome: ProposalOutcome, of proposals: [QueuedProposal],
+    func replicate<Outcome>(
+        _ update: Taken<Outcome>, _ outcome: ProposalOutcome, of proposals: [QueuedProposal],
         closing: [ProposedReview], known: KnownPayments, term: Term
     ) throws(LedgerError) {
-        guard !closing.isEmpty else { return conclude(taken, outcome, of: proposals, term: term) }
-        guard conclude(taken, outcome, of: proposals, replies: [], term: term) else { return }
+        guard !closing.isEmpty else { return replicate(update, outcome, of: proposals, term: term) }
+        guard replicate(update, outcome, of: proposals, replies: [], term: term) else { return }
         let closed = try state.proposeReviews(closing, known: known, nowMicroseconds: now, sealer: sealer)
-        conclude(
+        replicate(
             closed, .reviews(closed.outcome), of: proposals, as: .reviews(closing),
             replies: replies(to: proposals, outcome), term: term)
     }
@@ -165,36 +170,36 @@ extension Sequencer {
     ///   - own: what the leader has taken by itself, as the second entry of these proposals.
     ///   - replies: one for each proposal, or none if such an entry follows.
     @discardableResult
-    private func conclude<Outcome>(
-        _ taken: Taken<Outcome>, _ outcome: ProposalOutcome, of proposals: [QueuedProposal], as own: Proposal? = nil,
+    private func replicate<Outcome>(
+        _ update: Taken<Outcome>, _ outcome: ProposalOutcome, of proposals: [QueuedProposal], as own: Proposal? = nil,
         replies: [(reply: Reply, outcome: ProposalOutcome)], term: Term
     ) -> Bool {
         let requests = proposals.indices.compactMap { index in
             proposals[index].request.map { (number: $0, answer: replies.isEmpty ? nil : replies[index].outcome) }
         }
-        let isSoleCause = taken.command != nil && proposals.count == 1
-        var taken = taken
+        let isSoleCause = update.command != nil && proposals.count == 1
+        var update = update
         var answers: [Answer] = []
         // A node sends nothing again after an answer, but a client may.
         for case (let request, let given?) in requests
         where isSoleCause || request.fingerprint != nil && !given.isRefusal {
             let answer = Answer(to: request, outcome: given.encoded)
-            taken = state.propose(answer, with: taken, nowMicroseconds: now)
+            update = state.propose(answer, with: update, nowMicroseconds: now)
             answers.append(answer)
         }
         // Only now is the size known: a payment's reasons can be a hundred times as large as the payment.
-        let payload = taken.command?.encode(with: answers) ?? []
-        if let undo = taken.undo, payload.count > limits.encodedBytesPerEntry {
+        let payload = update.command?.encode(with: answers) ?? []
+        if let undo = update.undo, payload.count > limits.encodedBytesPerEntry {
             state.undo(undo)
             refuseOrSeparate(proposals)
             return false
         }
         onTake?(
             Take(
-                proposal: own ?? .joined(proposals.map(\.proposal)), outcome: outcome, command: taken.command,
+                proposal: own ?? .joined(proposals.map(\.proposal)), outcome: outcome, command: update.command,
                 timeMicroseconds: max(now, state.timeMicroseconds), requests: requests))
-        if let command = taken.command, let undo = taken.undo {
-            propose(command, as: payload, undo: undo, replies: replies, term: term)
+        if let command = update.command, let undo = update.undo {
+            appendToLog(command, as: payload, undo: undo, replies: replies, term: term)
             return true
         }
         // That a payment was taken stays true under another leader.
@@ -202,7 +207,7 @@ extension Sequencer {
             queued.proposal.isPayments ? own : (whileLeading(own.reply, in: term), own.outcome)
         }
         if speculations.isEmpty {
-            for (reply, outcome) in replies { reply(.committed(folded, outcome)) }
+            for (reply, outcome) in replies { reply(.committed(lastApplied, outcome)) }
         } else {
             speculations[speculations.count - 1].replies.append(contentsOf: replies)
         }
@@ -234,15 +239,15 @@ extension Sequencer {
         }
     }
 
-    private func propose(
+    private func appendToLog(
         _ command: Command, as payload: [UInt8], undo: LedgerUndo?,
         replies: [(reply: Reply, outcome: ProposalOutcome)], term: Term
     ) {
         sequence += 1
-        queue.noteEntry(records: command.rowCount, at: clock.monotonic())
+        queue.recordEntry(records: command.rowCount, at: clock.monotonic())
         speculations.append(Speculation(sequence: sequence, undo: undo, command: command, replies: replies))
-        consensus.propose(payload, term: term, epoch: epoch) { [self, sequence] isTaken in
-            if !isTaken { enter(.refused(sequence: sequence)) }
+        consensus.propose(payload, term: term, epoch: epoch) { [self, sequence] isAccepted in
+            if !isAccepted { enter(.refused(sequence: sequence)) }
         }
     }
 

@@ -39,7 +39,7 @@ package final class Sequencer: @unchecked Sendable {
         /// The memory for `RecentPayments`.
         package var recentBytes = 64 << 20
         /// After a fold, a follower lets further commits gather for so long, unless somebody waits for them.
-        package var foldMilliseconds = 10
+        package var applyDelayMilliseconds = 10
         /// `Preparation` takes groups from this size on. Beyond the second number, payments wait unprepared.
         package var recordsWorthPreparing = BodyHandover.leastPayments
         package var recordsPrepared = 16_384
@@ -82,7 +82,7 @@ package final class Sequencer: @unchecked Sendable {
         var defers = (commits: false, proposals: false)
 
         /// Those before any other input.
-        mutating func takeFirstProposals() -> [Input] {
+        mutating func dequeueLeadingProposals() -> [Input] {
             let count = inputs.prefix(while: { if case .proposal = $0 { true } else { false } }).count
             defer { inputs.removeFirst(count) }
             return Array(inputs[..<count])
@@ -131,7 +131,7 @@ package final class Sequencer: @unchecked Sendable {
     let limits: Limits
     let logger: Logger
     /// The digests of the fold at verifications.
-    package let digests: FoldDigests
+    package let digests: StateDigests
     /// Whether this node leads and has folded all entries of earlier leaders.
     package let notices = LeadershipNotices()
     package let recentPayments: RecentPayments
@@ -155,7 +155,7 @@ package final class Sequencer: @unchecked Sendable {
     // Only the thread uses the following properties.
     package internal(set) var state: LedgerState
     var leadership = LeadershipState.follower
-    var folded: LogIndex
+    var lastApplied: LogIndex
     package internal(set) var foldedTerm: Term
     var membership: Membership
     var committed: LogIndex
@@ -178,7 +178,7 @@ package final class Sequencer: @unchecked Sendable {
     /// - Parameter onFailure: called when the fold can't continue. The node must end.
     package init(
         consensus: any Consensus, database: any LedgerDatabase, sealer: Sealer, blindIndex: BlindIndex,
-        checkpoints: any Checkpoints, fold: CommittedFold, limits: Limits, clock: ClusterClock = ClusterClock(),
+        checkpoints: any Checkpoints, fold initial: CommittedFold, limits: Limits, clock: ClusterClock = ClusterClock(),
         logger: Logger, onFailure: @escaping @Sendable (any Error) -> Void
     ) {
         self.consensus = consensus
@@ -188,23 +188,23 @@ package final class Sequencer: @unchecked Sendable {
         self.clock = clock
         self.logger = logger
         self.onFailure = onFailure
-        digests = FoldDigests(share: database.backgroundShare)
+        digests = StateDigests(share: database.backgroundShare)
         recentPayments = RecentPayments(maximumBytes: limits.recentBytes)
-        state = fold.state
-        folded = fold.index
-        publishedIndex = Atomic(fold.index.rawValue)
-        publishedTerm = Atomic(fold.term.rawValue)
-        published = Mutex(fold.state.control)
-        foldedTerm = fold.term
-        membership = fold.membership
-        committed = fold.index
+        state = initial.state
+        lastApplied = initial.index
+        publishedIndex = Atomic(initial.index.rawValue)
+        publishedTerm = Atomic(initial.term.rawValue)
+        published = Mutex(initial.state.control)
+        foldedTerm = initial.term
+        membership = initial.membership
+        committed = initial.index
         judge = Judge(blindIndex: blindIndex, onFault: { [logger] fault in logger.critical("\(fault)") })
         queue = ProposalQueue(limits: limits)
         preparation = Preparation(limits: limits, clock: clock)
         lookUps = LookUps(database, maximumBodyBytes: limits.bodyBytesPerEntry, logger: logger)
         lag = DatabaseLag(of: database, maximumRows: limits.recordsUnapplied)
         saver = StateSaver(
-            checkpoints, after: fold.index, share: database.backgroundShare.withoutBatches, limits: limits)
+            checkpoints, after: initial.index, share: database.backgroundShare.withoutBatches, limits: limits)
     }
 
     // MARK: - From other threads
@@ -244,7 +244,7 @@ package final class Sequencer: @unchecked Sendable {
     package func statusChanged(_ status: Status) { enter(.status(status)) }
     package func committed(through index: LogIndex) { enter(.committed(index)) }
     /// Folds at once what is committed.
-    func hurry() { enter(.call { _ in }) }
+    func wake() { enter(.call { _ in }) }
 
     /// Proposes a change to the log. The reply comes exactly once, on any thread.
     package func submit(_ proposal: Proposal, reply: @escaping Reply) {
@@ -276,8 +276,8 @@ package final class Sequencer: @unchecked Sendable {
     /// index; later ones are folded as usual.
     ///
     /// Throws `SequencerError.leads` on the leader and changes nothing.
-    package func install(_ fold: CommittedFold) async throws {
-        try await call { try $0.replaceFold(by: fold) }
+    package func install(_ snapshot: CommittedFold) async throws {
+        try await call { try $0.replaceFold(by: snapshot) }
     }
 
     /// The committed state of the fold.
@@ -327,13 +327,13 @@ package final class Sequencer: @unchecked Sendable {
     }
 
     func enter(_ input: Input) {
-        let (isTaken, isUrgent) = inbox.withLock { inbox in
+        let (isAccepted, isUrgent) = inbox.withLock { inbox in
             guard !inbox.isStopped else { return (false, false) }
             inbox.inputs.append(input)
             return (true, inbox.isUrgent(input))
         }
         if isUrgent { inbox.wakeAll() }
-        if !isTaken { Self.refuse(input) }
+        if !isAccepted { Self.refuse(input) }
     }
 
     func enter(_ proposal: QueuedProposal) { enter(.proposal(proposal)) }
@@ -353,7 +353,7 @@ package final class Sequencer: @unchecked Sendable {
     var usesThreads: Bool { thread.withLock { $0 != nil } }
 
     private func run() {
-        var pause = work(on: [.committed(folded)])
+        var pause = work(on: [.committed(lastApplied)])
         while let (milliseconds, defers) = pause {
             _ = inbox.wait(timeoutMilliseconds: milliseconds) { inbox in
                 inbox.defers = defers
@@ -369,7 +369,7 @@ package final class Sequencer: @unchecked Sendable {
 
     /// Handles the inputs and takes waiting proposals. Returns how to wait for more, or nil after the end.
     private func work(on inputs: [Input]) -> (milliseconds: Int, defers: (commits: Bool, proposals: Bool))? {
-        let foldedBefore = folded
+        let appliedBefore = lastApplied
         var inputs = inputs[...]
         do {
             while let input = inputs.popFirst() {
@@ -380,18 +380,18 @@ package final class Sequencer: @unchecked Sendable {
                 try handle(input)
             }
             // The answers of a commit release this node's next batch, which would otherwise miss the next entry.
-            for input in inbox.withLock({ $0.takeFirstProposals() }) { try handle(input) }
-            if folded < committed { try catchUp() } else if saver.isBusy(with: state) { saveIfDue() }
-            try takeWaiting()
+            for input in inbox.withLock({ $0.dequeueLeadingProposals() }) { try handle(input) }
+            if lastApplied < committed { try catchUp() } else if saver.isBusy(with: state) { saveIfDue() }
+            try proposeWaiting()
         } catch {
             onFailure(error)
             shutDown(unhandled: inputs)
             return nil
         }
-        let isBusy = saver.isBusy(with: state) || folded < committed
+        let isBusy = saver.isBusy(with: state) || lastApplied < committed
         guard case .leading = leadership else {
-            return folded > foldedBefore
-                ? (limits.foldMilliseconds, (true, false)) : (isBusy ? 5 : 60_000, (false, false))
+            return lastApplied > appliedBefore
+                ? (limits.applyDelayMilliseconds, (true, false)) : (isBusy ? 5 : 60_000, (false, false))
         }
         let isAhead = !mayBeginEntry
         // Entries of lists wait for their end, and proposals may wait for PostgreSQL or for the time.

@@ -103,7 +103,7 @@ package protocol Checkpoints: Sendable {
     var isIdle: Bool { get }
     var newestBytes: Int { get }
     /// The fold's records are sealed.
-    func write(_ fold: CommittedFold)
+    func write(_ committed: CommittedFold)
     /// Makes room in memory between two checkpoints. A write that has failed comes again.
     func write(_ records: RecordWrite)
 }

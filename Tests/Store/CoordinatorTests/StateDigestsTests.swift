@@ -4,13 +4,13 @@ import Raft
 import TestSupport
 import Testing
 
-@Suite("Digests of the fold")
-struct FoldDigestsTests {
+@Suite("Digests of the state")
+struct StateDigestsTests {
     @Test(
         "The last of many verifications has its digest, however quickly they follow each other", .timeLimit(.minutes(5))
     )
     func last() async throws {
-        let digests = FoldDigests()
+        let digests = StateDigests()
         // As large as a node's memories, so that one takes longer than the next one needs to come.
         var state = LedgerState(configuration: LedgerConfiguration())
         for index in 1...100 {

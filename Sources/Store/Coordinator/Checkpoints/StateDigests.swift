@@ -8,7 +8,7 @@ import Synchronization
 
 /// Computes digests of the fold at verification entries on a background thread, and keeps the newest. Of those that come
 /// while another is being computed, the last one counts: a node that starts again passes many that nobody waits for.
-package final class FoldDigests: Sendable {
+package final class StateDigests: Sendable {
     private static let kept = 16
 
     private struct Content {
@@ -19,7 +19,7 @@ package final class FoldDigests: Sendable {
     }
 
     private let content = Mutex(Content())
-    private let queue = DispatchQueue(label: "redoubt.fold-digest", qos: .utility)
+    private let queue = DispatchQueue(label: "redoubt.state-digest", qos: .utility)
     private let pace: Pace
 
     package init(share: BackgroundShare = .unlimited) { pace = Pace(share: share) }
