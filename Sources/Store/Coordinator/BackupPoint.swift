@@ -26,13 +26,18 @@ package final class BackupPoint: Sendable {
 }
 
 extension Coordinator {
+    /// The longest time for which a backup keeps PostgreSQL from applying further entries.
+    private static let backupHoldLimit = Duration.seconds(4)
+    /// A backup reads the log in parts of this size, which bounds its memory.
+    private static let backupBytesPerRead = 8 << 20
+
     /// Throws `ApplyHold.Missed` if this node is beyond the entry.
     package func backupPoint(at index: LogIndex?) async throws -> BackupPoint {
         try checkTables()
-        let hold = try index.map { try ApplyHold(store, at: $0, for: .seconds(4)) }
+        let hold = try index.map { try ApplyHold(store, at: $0, for: Self.backupHoldLimit) }
         let point = BackupPoint(
             hold: hold, log: retention.hold(after: foldedIndex), committed: try await sequencer.committedFold())
-        guard point.earliestIndex <= index ?? point.earliestIndex else { throw ApplyHold.Missed() }
+        if let index, point.earliestIndex > index { throw ApplyHold.Missed() }
         return point
     }
 
@@ -75,18 +80,20 @@ extension Coordinator {
     /// To be called once, when a transaction sees the tables at `applied`.
     private func committedState(of point: BackupPoint, at applied: LogIndex) throws -> CommittedFold {
         point.hold?.release()
-        guard applied == point.hold?.index ?? applied else { throw ApplyHold.Missed() }
+        if let hold = point.hold, hold.index != applied { throw ApplyHold.Missed() }
         let log = point.copy.withLock { $0!.hold }
         defer { withExtendedLifetime(log) {} }
         var committed = point.copy.withLock { $0.take()!.committed }
         while committed.index < applied {
-            let entries = try replica.entries(from: committed.index.next, through: applied, maxBytes: 8 << 20)
+            let entries = try replica.entries(
+                from: committed.index.next, through: applied, maxBytes: Self.backupBytesPerRead)
             guard !entries.isEmpty else {
                 throw LedgerSnapshotError.interrupted(reason: "the log has yet to catch up with PostgreSQL")
             }
             for entry in entries {
                 try committed.state.apply(entry.kind, entry.payload, at: entry.index, sealer: sealer)
-                (committed.term, committed.membership) = (entry.term, entry.outline.membership ?? committed.membership)
+                committed.term = entry.term
+                committed.membership = entry.outline.membership ?? committed.membership
             }
         }
         return committed

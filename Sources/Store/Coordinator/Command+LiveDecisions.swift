@@ -13,6 +13,8 @@ extension Command {
     /// The payments of its other requests, and of the larger batches of streams.
     package var batchedPaymentCount: Int {
         guard case .transactions(_, let groups, _) = self else { return 0 }
-        return groups.reduce(0) { $0 + ($1.records.count > Self.paymentsOfLiveRequest ? $1.records.count : 0) }
+        var count = 0
+        for group in groups where group.records.count > Self.paymentsOfLiveRequest { count += group.records.count }
+        return count
     }
 }

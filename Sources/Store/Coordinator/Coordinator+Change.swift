@@ -13,7 +13,10 @@ public struct Author: Sendable, Equatable, ExpressibleByStringLiteral {
         var scope: String
         let content: SHA256Digest
 
-        public init(scope: String, content: SHA256Digest) { (self.scope, self.content) = (scope, content) }
+        public init(scope: String, content: SHA256Digest) {
+            self.scope = scope
+            self.content = content
+        }
     }
 
     /// A token's subject, cut to the length that an entry may hold.
@@ -23,7 +26,8 @@ public struct Author: Sendable, Equatable, ExpressibleByStringLiteral {
     package var first: Committed<ProposalOutcome>?
 
     public init(_ subject: String, key: Key? = nil) {
-        (name, self.key) = (subject.bounded(toBytes: Command.maximumAuthorBytes), key)
+        name = subject.bounded(toBytes: Command.maximumAuthorBytes)
+        self.key = key
     }
 
     public init(stringLiteral subject: String) { self.init(subject) }
@@ -32,7 +36,8 @@ public struct Author: Sendable, Equatable, ExpressibleByStringLiteral {
     package func part(_ number: Int) -> Author {
         var part = self
         if number > 0 {
-            (part.key, part.first) = (key.map { Key(scope: "\($0.scope) \(number)", content: $0.content) }, nil)
+            part.key = key.map { Key(scope: "\($0.scope) \(number)", content: $0.content) }
+            part.first = nil
         }
         return part
     }
@@ -47,7 +52,9 @@ public struct Committed<Outcome: Sendable & Equatable>: Sendable, Equatable {
     let memo: [UInt8]
 
     package init(_ outcome: Outcome, index: UInt64, memo: [UInt8] = []) {
-        (self.outcome, self.index, self.memo) = (outcome, index, memo)
+        self.outcome = outcome
+        self.index = index
+        self.memo = memo
     }
 
     package func memo<Memo: ByteCodable>(as type: Memo.Type) throws(BackendError) -> Memo {

@@ -7,17 +7,30 @@ import Replica
 
 /// Removes entries and checkpoints: those that nobody needs, and in a purge those that hold what was erased.
 extension Coordinator {
+    /// A stopping node writes a checkpoint only if the next start would otherwise apply more log than this.
+    private static let logBytesWorthFinalCheckpoint = 4 << 20
+    /// The longest time by which that checkpoint delays the stop.
+    private static let finalCheckpointTimeout = Duration.seconds(5)
+    /// How often a caller checks whether its checkpoint is durable.
+    private static let checkpointPollInterval = Duration.milliseconds(10)
+    /// How often a purge checks whether the state has reached its entry.
+    private static let purgePollInterval = Duration.milliseconds(20)
+    /// The pause before a purge tries again to compact a store that made it wait.
+    private static let compactionRetryDelay = Duration.milliseconds(100)
+
     /// Drops the part of the log that is not needed. To be called about once a second.
     public func compact() async {
         let pressure = LogPressure(
             bytes: replica.logBytes, retained: options.logBytesRetained, maximum: options.logBytesMaximum)
         let shipped =
             replica.logBytes <= options.logBytesForBackup ? known(\.backups.log).map { LogIndex($0.last) } : nil
-        guard
-            let through = retention.compactable(
-                stateIndex: foldedIndex, checkpoint: checkpoints.coveredIndex, flushed: store.flushedIndex,
-                shipped: shipped, pressure: pressure)
-        else { return await replica.releaseSnapshots() }
+        let through = retention.compactable(
+            stateIndex: foldedIndex, checkpoint: checkpoints.coveredIndex, flushed: store.flushedIndex,
+            shipped: shipped, pressure: pressure)
+        guard let through else {
+            await replica.releaseSnapshots()
+            return
+        }
         await replica.compact(through: through, keepsSnapshots: pressure != .extreme)
     }
 
@@ -37,7 +50,7 @@ extension Coordinator {
 
     private func replaceCheckpoints() async throws {
         let covered = LogIndex(try await change(PurgeChange.begin).index)
-        while foldedIndex < covered { try await Task.sleep(for: .milliseconds(20)) }
+        while foldedIndex < covered { try await Task.sleep(for: Self.purgePollInterval) }
         try await writeCheckpoint()
         try await checkpoints.removeOlder()
     }
@@ -52,7 +65,7 @@ extension Coordinator {
             while sequencer.recordStore === store {
                 switch try await onOwnThread("purge", compaction) {
                 case .finished where sequencer.recordStore === store: return
-                case .finished, .waiting: try await Task.sleep(for: .milliseconds(100))
+                case .finished, .waiting: try await Task.sleep(for: Self.compactionRetryDelay)
                 case .needsSave: try await replaceCheckpoints()
                 }
             }
@@ -76,11 +89,10 @@ extension Coordinator {
 
     /// Spares the next start a long replay.
     package func checkpointBeforeStop() async {
-        guard known(\.isCurrent), let bytes = try? await sequencer.bytesSinceCheckpoint(), bytes > 4 << 20 else {
-            return
-        }
+        guard known(\.isCurrent), let bytes = try? await sequencer.bytesSinceCheckpoint() else { return }
+        guard bytes > Self.logBytesWorthFinalCheckpoint else { return }
         // The writer logs a failure, and the log has all entries.
-        try? await writeCheckpoint(within: .seconds(5))
+        try? await writeCheckpoint(within: Self.finalCheckpointTimeout)
     }
 
     /// Returns when a checkpoint with all that is folded now is durable.
@@ -91,7 +103,7 @@ extension Coordinator {
         while checkpoints.newestIndex < index {
             if let failure = checkpoints.failure, failure.at > start { throw failure.error }
             if let limit, .now > start + limit { throw CancellationError() }
-            try await Task.sleep(for: .milliseconds(10))
+            try await Task.sleep(for: Self.checkpointPollInterval)
         }
     }
 

@@ -31,14 +31,16 @@ extension Coordinator {
         _ = try await lookUpInIndex(keys, consistency, into: &indexed) { [sequencer] key, state in
             guard let known = state.knownKey(key) else { return .absent }
             // The index keeps a deleted payment's reference for a while.
-            return .found((known, state.control.privacy.deletions == 0 || sequencer.recentPayments[known.first] != nil))
+            let isStored = state.control.privacy.deletions == 0 || sequencer.recentPayments[known.first] != nil
+            return .found((known: known, isStored: isStored))
         }
         let found = indexed.filter(\.value.isStored).mapValues(\.known)
         let doubtful = indexed.filter { !$0.value.isStored }.mapValues(\.known.first)
         guard !doubtful.isEmpty else { return found }
-        let stored = try await query(consistency) {
-            try await $0.lookUp(
-                ids: [], keys: Array(doubtful.keys), holders: Array(doubtful.values), atLeast: $1, deadline: $2)
+        let stored = try await query(consistency) { store, index, deadline in
+            try await store.lookUp(
+                ids: [], keys: Array(doubtful.keys), holders: Array(doubtful.values), atLeast: index,
+                deadline: deadline)
         }
         return found.merging(stored.keys) { $1 }
     }
@@ -67,8 +69,8 @@ extension Coordinator {
                     decision: ScoredDecision(decision: record.decision, score: record.score, reasons: record.reasons)))
         }
         guard !rest.isEmpty else { return found }
-        let rows = try await query(.linearizable) {
-            try await $0.transactions(listed: rest.map(\.rawValue), atLeast: $1, deadline: $2)
+        let rows = try await query(.linearizable) { store, index, deadline in
+            try await store.transactions(listed: rest.map(\.rawValue), atLeast: index, deadline: deadline)
         }
         for row in rows {
             found[row.id] = FoundPayment(

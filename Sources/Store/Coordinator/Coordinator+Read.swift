@@ -16,6 +16,15 @@ public enum ReadConsistency: String, Sendable, CaseIterable {
 }
 
 extension Coordinator {
+    /// How long `digest(at:)` waits. It is short, because its callers poll.
+    private static let digestTimeout = Duration.milliseconds(500)
+    /// How often that request checks whether the state's digest is ready.
+    private static let digestPollInterval = Duration.milliseconds(10)
+    /// The pause before a read asks again for a read index, which gives an election time to end.
+    private static let readIndexRetryDelay = Duration.milliseconds(10)
+    /// How often a read checks whether the state has reached its read index. It is short because a client waits.
+    private static let statePollInterval = Duration.milliseconds(2)
+
     /// A part of the control state as this node has folded it. Never waits.
     package func known<Part: Sendable>(_ look: (ControlState) -> Part) -> Part {
         sequencer.published.withLock { look($0) }
@@ -50,7 +59,7 @@ extension Coordinator {
     /// This node's digest at the index of a verification. Waits briefly for it; nil if the node has not reached the
     /// index yet.
     public func digest(at index: LogIndex) async throws(BackendError) -> NodeDigest? {
-        let deadline = ContinuousClock.now + .milliseconds(500)
+        let deadline = ContinuousClock.now + Self.digestTimeout
         do {
             let content = try await store.digest(at: index, deadline: deadline)
             // Every entry that PostgreSQL applies also wakes the fold's thread.
@@ -66,7 +75,7 @@ extension Coordinator {
                     return digest
                 }
                 guard ContinuousClock.now < deadline else { return nil }
-                try await Task.sleep(for: .milliseconds(10))
+                try await Task.sleep(for: Self.digestPollInterval)
             }
         } catch LedgerStoreError.digestNotReadyInTime {
             return nil
@@ -88,12 +97,12 @@ extension Coordinator {
         guard consistency == .linearizable else { return .zero }
         while true {
             if let index = await sequencer.consensus.readIndex() { return index }
-            guard ContinuousClock.now + .milliseconds(10) < deadline, !Task.isCancelled else {
+            guard ContinuousClock.now + Self.readIndexRetryDelay < deadline, !Task.isCancelled else {
                 throw .unavailable(
                     reason: "no leader could confirm the read: a majority may be unreachable", retryAfterSeconds: 1)
             }
             // An election may be under way, so ask the next leader.
-            try? await Task.sleep(for: .milliseconds(10))
+            try? await Task.sleep(for: Self.readIndexRetryDelay)
         }
     }
 
@@ -105,7 +114,7 @@ extension Coordinator {
                 throw .unavailable(reason: "this node's fold lags", retryAfterSeconds: 1)
             }
             sequencer.wake()
-            try? await Task.sleep(for: .milliseconds(2))
+            try? await Task.sleep(for: Self.statePollInterval)
         }
     }
 

@@ -112,9 +112,8 @@ extension Coordinator {
         let known = try await knownKeys(among: keys, .linearizable)
         var ids = records.map(\.id)
         if let key {
-            guard let earlier = known[key], earlier.count == ids.count,
-                transactions[0].id ?? earlier.first == earlier.first
-            else { return nil }
+            guard let earlier = known[key], earlier.count == ids.count else { return nil }
+            if let firstID = transactions[0].id, firstID != earlier.first { return nil }
             if transactions[0].id == nil { ids = ids.indices.map { earlier.first.advanced(by: $0) } }
         }
         let holders = known.mapValues(\.first)
@@ -155,8 +154,11 @@ extension Coordinator {
             }
             guard case .outcomes(let results) = outcome else { throw .internal("no results for outcomes") }
             // Another report has come since the comparison. A payment that was deleted since needs none.
-            let refused = zip(part, results).filter { $1.isRefusal && $1 != .unknownTransaction }
-            guard refused.isEmpty else { throw .transactionIDReused(refused.map(\.0.id)) }
+            var refused: [TransactionID] = []
+            for (report, result) in zip(part, results) where result.isRefusal && result != .unknownTransaction {
+                refused.append(report.id)
+            }
+            guard refused.isEmpty else { throw .transactionIDReused(refused) }
             last = index
         }
         return last.rawValue

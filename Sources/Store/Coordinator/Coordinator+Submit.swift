@@ -20,6 +20,11 @@ public enum StreamOutcome: Sendable, Equatable {
 /// The node encrypts the payments, and `LeaderForwarder` brings them to the leader. The ledger refuses a known id or reference
 /// with other content. Such a payment may still be a repetition that brings its outcome: see `Coordinator+Resend`.
 extension Coordinator {
+    /// An error says exactly which references are in use only for up to this many payments, since each costs a look-up.
+    private static let reusedPaymentsLookedUp = 32
+    /// What a payment adds to the fingerprint of its request: 8 bytes of its own fingerprint and 16 of its id.
+    private static let fingerprintedBytesPerPayment = 24
+
     /// The numbers of this node and of the leader; nil while it knows no leader.
     public var leadership: (node: UInt64, leader: UInt64)? { forwarder.leader.map { (node.number, $0.number) } }
 
@@ -42,8 +47,9 @@ extension Coordinator {
     public func submit(_ submission: Submission) async throws(BackendError) -> SubmissionReceipt {
         try checkWrites()
         let group = try seal(submission)
-        let deadline = ContinuousClock.now + .milliseconds(submission.deadlineMilliseconds)
-        defer { latency.record(since: deadline - .milliseconds(submission.deadlineMilliseconds)) }
+        let start = ContinuousClock.now
+        let deadline = start + .milliseconds(submission.deadlineMilliseconds)
+        defer { latency.record(since: start) }
         let wasRepeated = Atomic(false)
         let markAsRepeated: @Sendable () -> Void = { wasRepeated.store(true, ordering: .relaxed) }
         var (index, outcome) = try await propose(group, deadline, onRepetition: markAsRepeated)
@@ -91,7 +97,7 @@ extension Coordinator {
             var references: [String] = []
             for (record, submitted) in zip(group.records, submission.transactions) where reused.contains(record.id) {
                 references += await storedReferences(
-                    among: Array(submitted.transaction.references), looksUp: ids.count <= 32)
+                    among: Array(submitted.transaction.references), looksUp: ids.count <= Self.reusedPaymentsLookedUp)
             }
             throw .referenceReused(references)
         case .streamed, .streamRefused, .reported: throw .internal("a request was answered like a stretch of a stream")
@@ -136,7 +142,7 @@ extension Coordinator {
         guard references.count > 1, looksUp, let owners = try? await ids(ofReferences: references) else {
             return references
         }
-        let stored = zip(references, owners).filter { $1 != nil }.map(\.0)
+        let stored = zip(references, owners).compactMap { reference, owner in owner == nil ? nil : reference }
         return stored.isEmpty ? references : stored
     }
 
@@ -178,7 +184,7 @@ extension Coordinator {
             return ProposedGroup(records: records, mayBeKnown: hasOwnIDs)
         }
         // The fingerprint of the whole request covers its content and order. Ids count only if the client chose them.
-        var content = ByteWriter(reservingCapacity: records.count * 24)
+        var content = ByteWriter(reservingCapacity: records.count * Self.fingerprintedBytesPerPayment)
         for record in records {
             content.write(record.fingerprint)
             if hasOwnIDs { content.write(record.id.rawValue) }

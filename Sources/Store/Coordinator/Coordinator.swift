@@ -41,6 +41,9 @@ public final class Coordinator: Sendable {
         }
     }
 
+    /// Batches wait for PostgreSQL once it lacks this fraction of `Options.idsRemembered`: 4 means a quarter.
+    private static let unappliedRecordsDivisor = 4
+
     package let options: Options
     package let replica: Replica
     package let store: LedgerStore
@@ -88,7 +91,7 @@ public final class Coordinator: Sendable {
         self.onFailure = onFailure
         capacities = initial.state.configuration
         var limits = Sequencer.Limits()
-        limits.recordsUnapplied = min(limits.recordsUnapplied, options.idsRemembered / 4)
+        limits.recordsUnapplied = min(limits.recordsUnapplied, options.idsRemembered / Self.unappliedRecordsDivisor)
         limits.logBytes = options.logBytesMaximum
         let sequencer = Sequencer(
             consensus: consensus ?? replica, database: store, sealer: sealer, blindIndex: blindIndex,
@@ -97,7 +100,10 @@ public final class Coordinator: Sendable {
         let own = options.node
         forwarder = LeaderForwarder(isRecent: { sequencer.recentPayments[$0] != nil }) {
             batch, proposal, leader, answer in
-            if leader == own { return sequencer.submit(proposal, reply: answer) }
+            if leader == own {
+                sequencer.submit(proposal, reply: answer)
+                return
+            }
             let message = CoordinatorMessage.forward(batch: batch, proposal).encode()
             replica.send(PeerFrame.encode(application: message), to: leader) { isSent in
                 if !isSent { answer(.refused(.notLeader)) }

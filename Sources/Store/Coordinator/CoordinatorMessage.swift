@@ -22,8 +22,11 @@ package enum CoordinatorMessage: Sendable {
         case forwardAnswer, committedBefore, forwardOutcomes, committedOutcomes
     }
 
+    /// The bytes that are reserved for a message at first. The buffer grows for larger ones.
+    private static let initialCapacity = 256
+
     package func encode() -> [UInt8] {
-        var writer = ByteWriter(reservingCapacity: 256)
+        var writer = ByteWriter(reservingCapacity: Self.initialCapacity)
         switch self {
         case .forward(let batch, let proposal):
             writer.write(proposal.kind)
@@ -41,7 +44,8 @@ package enum CoordinatorMessage: Sendable {
 
     package static func decode(_ bytes: UnsafeRawBufferPointer) throws -> CoordinatorMessage {
         var reader = ByteReader(bytes)
-        let (kind, batch) = (try reader.read(UInt8.self), try reader.read(UInt64.self))
+        let kind = try reader.read(UInt8.self)
+        let batch = try reader.read(UInt64.self)
         let message: CoordinatorMessage
         if kind == Kind.refused.rawValue {
             message = .reply(batch: batch, .refused(try reader.next()))

@@ -14,6 +14,13 @@ package final class LatencyWatch: Sendable {
     /// The 99th percentile of payments while no snapshot is under way. It is the median of five periods, because a
     /// snapshot often follows some seconds of trouble.
     private struct Baseline {
+        private static let periodCount = 5
+        private static let periodLength = Duration.seconds(10)
+        /// Fewer samples have no 99th percentile, so a period goes on until it has this many.
+        private static let minimumSamples = 100
+        /// Further samples replace earlier ones, which bounds the memory and the time for sorting.
+        private static let maximumSamples = 2_048
+
         private var periods: [Duration] = []
         private var samples: [Duration] = []
         private var count = 0
@@ -23,17 +30,22 @@ package final class LatencyWatch: Sendable {
         var percentile: Duration? { periods.isEmpty ? percentileOfSamples : periods.sorted()[(periods.count - 1) / 2] }
 
         private var percentileOfSamples: Duration? {
-            samples.count < 100 ? nil : samples.sorted()[samples.count * 99 / 100]
+            guard samples.count >= Self.minimumSamples else { return nil }
+            return samples.sorted()[samples.count * 99 / 100]
         }
 
         mutating func add(_ latency: Duration, now: ContinuousClock.Instant) {
             if let periodEnd, now >= periodEnd, let percentileOfSamples {
-                periods = periods.suffix(4) + [percentileOfSamples]
+                periods = periods.suffix(Self.periodCount - 1) + [percentileOfSamples]
                 samples.removeAll(keepingCapacity: true)
             }
-            if samples.isEmpty { periodEnd = now + .seconds(10) }
+            if samples.isEmpty { periodEnd = now + Self.periodLength }
             count += 1
-            if samples.count < 2_048 { samples.append(latency) } else { samples[count % samples.count] = latency }
+            if samples.count < Self.maximumSamples {
+                samples.append(latency)
+            } else {
+                samples[count % samples.count] = latency
+            }
         }
     }
 
@@ -44,6 +56,21 @@ package final class LatencyWatch: Sendable {
         /// Until then a snapshot is under way, and latencies are not usual ones.
         var watchedUntil: ContinuousClock.Instant?
     }
+
+    /// A payment is slow if its latency exceeds the baseline by this factor.
+    private static let slowFactor = 1.4
+    /// Without a baseline, a payment is slow if it takes longer than this.
+    private static let defaultLimit = Duration.milliseconds(50)
+    /// A snapshot counts as ended when `counts` has not been called for this long.
+    private static let watchDuration = Duration.seconds(3)
+    /// The speedup settles where one in this many payments is slow.
+    private static let paymentsPerSlowPayment = 100.0
+    /// The factors by which one step changes the speedup: without payments, without slow payments, and at the least.
+    private static let idleStep = 2.0
+    private static let risingStep = 1.15
+    private static let smallestStep = 0.25
+    /// A snapshot runs at most this many times as fast as its setting says.
+    private static let maximumSpeedup = 32.0
 
     private let state = Mutex(State())
 
@@ -65,10 +92,11 @@ package final class LatencyWatch: Sendable {
     /// 40 %, or 50 ms if there were too few.
     package func counts(now: ContinuousClock.Instant = .now) -> Counts {
         state.withLock { state in
-            if state.watchedUntil ?? now <= now {
-                state.limit = state.baseline.percentile.map { $0 * 1.4 } ?? .milliseconds(50)
+            let isWatching = state.watchedUntil.map { now < $0 } ?? false
+            if !isWatching {
+                state.limit = state.baseline.percentile.map { $0 * Self.slowFactor } ?? Self.defaultLimit
             }
-            state.watchedUntil = now + .seconds(3)
+            state.watchedUntil = now + Self.watchDuration
             return state.counts
         }
     }
@@ -76,7 +104,11 @@ package final class LatencyWatch: Sendable {
     /// The next factor for the rate of snapshots, after so many payments at this one. It settles where one payment in
     /// 100 is slow. A turn often has fewer than 100, so the step follows their share: one slow payment says little.
     package static func speedup(after speedup: Double, payments: Int, slow: Int) -> Double {
-        let change = payments == 0 ? 2 : max(0.25, pow(1.15, 1 - 100 * Double(slow) / Double(payments)))
-        return min(max(speedup * change, 1), 32)
+        var step = idleStep
+        if payments != 0 {
+            let shareOfTarget = paymentsPerSlowPayment * Double(slow) / Double(payments)
+            step = max(smallestStep, pow(risingStep, 1 - shareOfTarget))
+        }
+        return min(max(speedup * step, 1), maximumSpeedup)
     }
 }

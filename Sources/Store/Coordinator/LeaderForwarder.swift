@@ -272,6 +272,13 @@ private struct ForwarderQueues: Sendable {
 
     /// Requests that were sent together.
     struct Batch: Sendable {
+        /// An import may wait for PostgreSQL, and its copy would report every payment as a duplicate.
+        private static let timeoutFactorOfImports = 5
+        /// A large request gets one more timeout for this many records, since a copy would only add to the leader's work.
+        private static let recordsPerTimeout = 1_000
+        /// The timeout grows by these factors after no, one, and two or more late answers.
+        private static let backoffFactors = [1, 4, 16]
+
         var lane: Lane
         var requests: [ForwardedRequest]
         var leader: NodeID
@@ -282,14 +289,19 @@ private struct ForwarderQueues: Sendable {
         /// Only the answer to the latest copy counts. If a batch costs the leader more than the time-out and is then
         /// refused, so does each copy, and without more patience the leader would do nothing else.
         var timeoutFactor: Int {
-            // An import may wait for PostgreSQL, and its copy would report every payment as a duplicate.
-            var base = lane == .import ? 5 : 1
-            // The leader needs a while for the largest requests, and a copy would only add to its work.
-            if lane == .bulk { base += requests.reduce(0) { $0 + $1.proposal.recordCount } / 1_000 }
-            // New requests join behind those that are sent again.
-            return base * [1, 4, 16][min(requests[0].lateAnswers, 2)]
+            var base = lane == .import ? Self.timeoutFactorOfImports : 1
+            if lane == .bulk {
+                let records = requests.reduce(0) { $0 + $1.proposal.recordCount }
+                base += records / Self.recordsPerTimeout
+            }
+            // The first request has waited longest, because new requests join behind those that are sent again.
+            let step = min(requests[0].lateAnswers, Self.backoffFactors.count - 1)
+            return base * Self.backoffFactors[step]
         }
     }
+
+    /// A lane of payments has at most this many batches under way, so that one travels while the other commits.
+    private static let paymentBatchesUnderWay = 2
 
     var leader: NodeID?
     var term = Term.zero
@@ -352,8 +364,9 @@ private struct ForwarderQueues: Sendable {
         let batches = underWay.values.count { $0.lane == lane }
         // Concurrent payments and outcomes have no order. Other lanes keep theirs by sending one batch at a time.
         return switch lane {
-        case .new, .repeatable: batches < (self[lane].count >= limits.requestsForSecondBatch ? 2 : 1)
-        case .bulk: batches < 2
+        case .new, .repeatable:
+            batches < (self[lane].count >= limits.requestsForSecondBatch ? Self.paymentBatchesUnderWay : 1)
+        case .bulk: batches < Self.paymentBatchesUnderWay
         case .numberedOutcomes: batches < limits.numberedOutcomesUnderWay
         default: batches == 0
         }

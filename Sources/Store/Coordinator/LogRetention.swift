@@ -79,6 +79,12 @@ package enum LogPressure: Sendable {
     ///   - retained: the bytes that are kept for members that are away.
     ///   - maximum: the bytes at which new proposals are refused.
     package init(bytes: Int, retained: Int, maximum: Int) {
-        self = bytes <= retained ? .none : bytes <= max(retained, maximum / 2) ? .high : .extreme
+        if bytes <= retained {
+            self = .none
+        } else if bytes <= max(retained, maximum / 2) {
+            self = .high
+        } else {
+            self = .extreme
+        }
     }
 }

@@ -80,26 +80,52 @@ package enum ProposalReply: Sendable {
     }
 }
 
+/// Estimates of the bytes that the parts of a proposal need in an entry, apart from contents whose size is known.
+private enum EstimatedBytes {
+    static let header = 64
+    static let payment = 72
+    static let streamRange = 128
+    static let streamOffset = 8
+    static let deadLetter = 256
+    static let review = 1_280
+    static let importedLabel = 320
+    /// The leader adds the payment's body to a label or an outcome. This estimate keeps a batch of them within an entry.
+    static let addedBody = 8_192
+
+    static func of(_ records: [ProposedRecord]) -> Int {
+        records.reduce(header) { $0 + payment + $1.body.count }
+    }
+
+    static func of(_ group: ProposedGroup) -> Int {
+        var bytes = of(group.records)
+        for origin in group.origins {
+            let waits = origin.range.waits.begun.count + origin.range.waits.ended.count
+            bytes += streamRange + streamOffset * waits
+            for letter in origin.deadLetters { bytes += deadLetter + letter.content.count }
+        }
+        for report in group.reports { bytes += report.byteCount }
+        return bytes
+    }
+
+    static func of(_ report: OutcomeReport) -> Int {
+        // An outcome with details has the amended body as well.
+        let bodies = report.hasDetails ? 2 : 1
+        return bodies * addedBody + report.fields.bytes.count
+    }
+}
+
 extension Proposal {
+    /// An estimate of the proposal's size in an entry, by which queues and batches are limited.
     var byteCount: Int {
         switch self {
-        case .groups(let groups):
-            groups.reduce(0) { total, group in
-                let letters = group.origins.reduce(0) { sum, origin in
-                    let waits = origin.range.waits.begun.count + origin.range.waits.ended.count
-                    return origin.deadLetters.reduce(sum + 128 + 8 * waits) { $0 + $1.content.count + 256 }
-                }
-                let reports = group.reports.reduce(0) { $0 + $1.byteCount }
-                return total + letters + reports + group.records.reduce(64) { $0 + $1.body.count + 72 }
-            }
-        // The leader adds the payments' bodies. So many that those which travel together fit an entry.
-        case .labels(let labels): labels.count * 8_192
-        case .outcomes(let reports): reports.reduce(0) { $0 + ($1.hasDetails ? 16_384 : 8_192) + $1.fields.bytes.count }
-        case .reviews(let reviews): reviews.reduce(0) { $0 + 1_280 + ($1.note?.count ?? 0) }
-        case .import(let batch): batch.records.reduce(64 + batch.labels.count * 320) { $0 + $1.body.count + 72 }
+        case .groups(let groups): groups.reduce(0) { $0 + EstimatedBytes.of($1) }
+        case .labels(let labels): labels.count * EstimatedBytes.addedBody
+        case .outcomes(let reports): reports.reduce(0) { $0 + EstimatedBytes.of($1) }
+        case .reviews(let reviews): reviews.reduce(0) { $0 + EstimatedBytes.review + ($1.note?.count ?? 0) }
+        case .import(let batch): EstimatedBytes.of(batch.records) + batch.labels.count * EstimatedBytes.importedLabel
         case .audit(let batch): batch.byteCount
         case .change(_, let change, _): change.byteCount
-        case .verification, .answer: 64
+        case .verification, .answer: EstimatedBytes.header
         case .numbered(let request, let proposal): request.memo.count + proposal.byteCount
         }
     }
@@ -144,7 +170,9 @@ extension Proposal {
 
     /// What it brings into an entry of payments.
     var groups: [ProposedGroup] {
-        if case .groups(let groups) = self { groups } else { reports.map { [ProposedGroup(reports: $0)] } ?? [] }
+        if case .groups(let groups) = self { return groups }
+        guard let reports else { return [] }
+        return [ProposedGroup(reports: reports)]
     }
 
     /// Whether it has only payments for which customers wait.
@@ -179,7 +207,6 @@ extension Proposal {
         var reports: [OutcomeReport] = []
         for proposal in proposals {
             switch proposal {
-
             case .labels(let own): labels += own
             case .outcomes(let own): reports += own
             default: preconditionFailure("such a proposal travels alone")

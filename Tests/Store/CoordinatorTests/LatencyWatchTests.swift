@@ -3,7 +3,8 @@ import Testing
 
 @Suite struct `The pace of snapshots` {
     @Test func `compares payments with those from before the snapshot`() {
-        let (watch, now) = (LatencyWatch(), ContinuousClock.now)
+        let watch = LatencyWatch()
+        let now = ContinuousClock.now
         for _ in 0..<200 { watch.record(since: now - .milliseconds(4), now: now) }
         #expect(watch.counts(now: now).slow == 0)
         for _ in 0..<3_000 {

@@ -112,7 +112,10 @@ import Testing
 
     @Test(arguments: [(20, 2), (41, 1)])
     func `a second entry of batches is judged while the first commits`(least: Int, entries: Int) {
-        let node = leader { ($0.recordsOfSecondEntry, $0.recordsPerEntry) = (least, 20) }
+        let node = leader { limits in
+            limits.recordsOfSecondEntry = least
+            limits.recordsPerEntry = 20
+        }
         node.work()
         let start = desk.lastIndex
         for first in [100, 200, 300] { node.sequencer.submit(batch(from: first)) { _ in } }

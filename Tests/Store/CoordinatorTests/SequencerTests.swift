@@ -76,7 +76,8 @@ import struct Security.SealingKey
         follower.committed(through: LogIndex(11))
         try await eventually { other.backgroundShare.isGivingWay }
 
-        guard case .transactions(_, let groups, _) = try Command.decodeWithAnswers(log[1].payload).0 else {
+        let (command, _) = try Command.decodeWithAnswers(log[1].payload)
+        guard case .transactions(_, let groups, _) = command else {
             Issue.record("the entry has no payments")
             return
         }

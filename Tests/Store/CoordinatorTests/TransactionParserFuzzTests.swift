@@ -95,7 +95,10 @@ struct TransactionParserFuzzTests {
     }
 
     private func hasExponent(_ document: [UInt8]) -> Bool {
-        zip(document, document.dropFirst()).contains { $0 &- 0x30 < 10 && $1 | 0x20 == UInt8(ascii: "e") }
+        let digits = UInt8(ascii: "0")...UInt8(ascii: "9")
+        return zip(document, document.dropFirst()).contains { byte, next in
+            digits.contains(byte) && (next == UInt8(ascii: "e") || next == UInt8(ascii: "E"))
+        }
     }
 
     private func compare(_ submitted: SubmittedTransaction, _ document: [UInt8]) {

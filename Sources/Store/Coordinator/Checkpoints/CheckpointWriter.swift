@@ -12,6 +12,8 @@ import Synchronization
 package final class CheckpointWriter: Sendable {
     /// Two, so that one damaged checkpoint leaves another. The log is kept from the older one on.
     private static let kept = 2
+    /// The pause after a failed write. Without it the sequencer would try again at once, since the thread is idle.
+    private static let retryDelaySeconds: UInt32 = 1
 
     package let clusterID: String
     package let directory: String
@@ -103,8 +105,7 @@ package final class CheckpointWriter: Sendable {
             } catch {
                 if failure == nil { logger.error(trouble, metadata: ["error": "\(error)"]) }
                 content.withLock { $0.failure = (error, .now) }
-                // The sequencer tries again as soon as this thread is idle.
-                sleep(1)
+                sleep(Self.retryDelaySeconds)
             }
         }
     }

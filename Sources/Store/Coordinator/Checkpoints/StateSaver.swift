@@ -51,7 +51,8 @@ struct StateSaver {
         }
         let seals = state.records.hasStorage
         guard state.pendingCount == 0 || !seals else { return false }
-        let isUrgent = exchange(&isCheckpointWanted, with: false) || isUrgent
+        let isUrgent = isCheckpointWanted || isUrgent
+        isCheckpointWanted = false
         // A cluster that is not founded yet gets no checkpoint.
         if state.control.isCurrent,
             schedule.isDue(at: state.applied, newestBytes: writer.newestBytes, isUrgent: isUrgent)

@@ -9,6 +9,9 @@ public enum IntakePurpose: Sendable {
 }
 
 extension Coordinator {
+    /// How often a request checks whether the cluster has been founded.
+    private static let foundingPollInterval = Duration.milliseconds(20)
+
     /// As far as this node has folded the log.
     public var intake: Intake {
         let lookUp = options.ipLookUp
@@ -56,7 +59,7 @@ extension Coordinator {
             guard ContinuousClock.now < deadline, !Task.isCancelled else {
                 throw .unavailable(reason: "the cluster is not founded yet", retryAfterSeconds: 1)
             }
-            try? await Task.sleep(for: .milliseconds(20))
+            try? await Task.sleep(for: Self.foundingPollInterval)
         }
     }
 }

@@ -1,6 +1,9 @@
 import Basics
 
 package enum JSONEncoding {
+    /// A byte-order mark of UTF-16 begins with 0xFE or 0xFF. Neither byte occurs in UTF-8.
+    private static let lowestByteOfMark: UInt8 = 0xFE
+
     /// Gives the document in UTF-8: some senders write UTF-16.
     package static func withUTF8<Value, Failure: Error>(
         _ document: UnsafeRawBufferPointer, _ body: (UnsafeRawBufferPointer) throws(Failure) -> Value
@@ -13,6 +16,6 @@ package enum JSONEncoding {
 
     /// A document begins with an ASCII character: in UTF-16 one of its two bytes is zero.
     private static func isUTF16(_ first: UInt8, _ second: UInt8) -> Bool {
-        first >= 0xFE || (first == 0) != (second == 0)
+        first >= lowestByteOfMark || (first == 0) != (second == 0)
     }
 }

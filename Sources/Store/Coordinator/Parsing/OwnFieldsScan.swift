@@ -4,6 +4,11 @@ import Ledger
 
 /// Reads the object `fields` of a transaction. `null`, `[]` and `{}` equal absence, and texts are taken in their normal form.
 struct OwnFieldsScan {
+    /// Room for this many fields is reserved at once, so that the array seldom grows.
+    private static let expectedCount = 16
+    /// The nesting depth of a field's value: it is in `fields`, which is in the transaction.
+    private static let valueDepth = 2
+
     private var found: [OwnFields.Field] = []
     private(set) var faults: [InvalidField] = []
 
@@ -14,7 +19,7 @@ struct OwnFieldsScan {
     mutating func run(_ cursor: inout JSONCursor) throws(JSONSyntaxError) {
         cursor.skipSpace()
         if cursor.take(UInt8(ascii: "}")) { return }
-        found.reserveCapacity(16)
+        found.reserveCapacity(Self.expectedCount)
         var count = 0
         repeat {
             cursor.skipSpace()
@@ -22,9 +27,10 @@ struct OwnFieldsScan {
             cursor.skipSpace()
             try cursor.expect(UInt8(ascii: ":"), "a colon is expected")
             cursor.skipSpace()
-            let (name, isTrue) = (cursor.content(of: key), cursor.current == UInt8(ascii: "t"))
+            let name = cursor.content(of: key)
+            let isTrue = cursor.current == UInt8(ascii: "t")
             count += 1
-            switch cursor.skipEmptyCollection() ? .null : try cursor.value(depth: 2) {
+            switch cursor.skipEmptyCollection() ? .null : try cursor.value(depth: Self.valueDepth) {
             case .null: count -= 1
             case _ where count > OwnFields.maximumCount: break
             case .string(let text): add(OwnFields.Field(name, cursor.content(of: text).inNormalForm))

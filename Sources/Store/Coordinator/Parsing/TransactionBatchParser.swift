@@ -16,15 +16,19 @@ package struct NewlineDelimited: Sequence, IteratorProtocol {
     package mutating func next() -> (number: Int, line: UnsafeRawBufferPointer)? {
         while start < bytes.count {
             let end =
-                memchr(bytes.baseAddress! + start, 0x0A, bytes.count - start)
+                memchr(bytes.baseAddress! + start, Int32(UInt8(ascii: "\n")), bytes.count - start)
                 .map { UnsafeRawPointer($0) - bytes.baseAddress! } ?? bytes.count
             let line = UnsafeRawBufferPointer(rebasing: bytes[start..<end])
             start = end + 1
             number += 1
-            // JSON treats a CR at the end as white space.
-            if !line.allSatisfy({ $0 == 0x20 || $0 == 0x09 || $0 == 0x0D }) { return (number, line) }
+            if !line.allSatisfy(Self.isSpace) { return (number, line) }
         }
         return nil
+    }
+
+    /// JSON treats the CR at the end of a line as white space too.
+    private static func isSpace(_ byte: UInt8) -> Bool {
+        byte == UInt8(ascii: " ") || byte == UInt8(ascii: "\t") || byte == UInt8(ascii: "\r")
     }
 }
 
@@ -45,6 +49,8 @@ public struct TransactionBatchParser: Sendable {
     public static let defaultMaxBytes = 8 * 1024 * 1024
     public static let defaultMaxLines = 10_000
     public static let maxReportedFaults = 100
+    /// A low estimate of the bytes of a line, from which room for the transactions is reserved.
+    private static let estimatedLineBytes = 128
 
     public let maxBytes: Int
     /// Blank lines do not count.
@@ -76,7 +82,7 @@ public struct TransactionBatchParser: Sendable {
         _ batch: UnsafeRawBufferPointer, nowMicroseconds: Int64
     ) throws(TransactionBatchError) -> [SubmittedTransaction] {
         var transactions: [SubmittedTransaction] = []
-        transactions.reserveCapacity(min(maxLines, batch.count / 128 + 1))
+        transactions.reserveCapacity(min(maxLines, batch.count / Self.estimatedLineBytes + 1))
         var faults: [InputFault] = []
         var total = 0
         var hasSyntaxFault = false

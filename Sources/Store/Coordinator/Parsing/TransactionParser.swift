@@ -60,6 +60,10 @@ public struct TransactionParser: Sendable {
 
 /// A document that is being parsed: the positions of its fields, and the faults found so far.
 private struct DocumentScan {
+    /// An error shows a name of more than `longNameBytes` only by its first `excerptCharacters`, so that it stays small.
+    private static let longNameBytes = 64
+    private static let excerptCharacters = 32
+
     private let bytes: UnsafeBufferPointer<UInt8>
     private var cursor: JSONCursor
     private var texts = InlineArray<20, JSONText>(repeating: .absent)
@@ -158,7 +162,9 @@ private struct DocumentScan {
 
     private func isBlank(_ text: JSONText) -> Bool {
         guard let first = slice(text).first else { return true }
-        return (first <= 0x20 || first >= 0x80 || first == UInt8(ascii: "\\")) && string(text).inNormalForm.isEmpty
+        // Most texts begin with a visible ASCII character, which spares the costly normal form.
+        let mayBeBlank = first <= UInt8(ascii: " ") || !Unicode.ASCII.isASCII(first) || first == UInt8(ascii: "\\")
+        return mayBeBlank && string(text).inNormalForm.isEmpty
     }
 
     private func mustBe(_ field: PaymentField) -> String {
@@ -180,7 +186,9 @@ private struct DocumentScan {
     private mutating func addStrayFault(_ name: String, _ reason: String) {
         guard strayFaults.count < TransactionParser.maxReportedFaults else { return }
         var shown = name
-        if name.utf8.count > 64 { shown = String(name.unicodeScalars.prefix(32).map(Character.init)) + "…" }
+        if name.utf8.count > Self.longNameBytes {
+            shown = String(name.unicodeScalars.prefix(Self.excerptCharacters).map(Character.init)) + "…"
+        }
         let fault = InvalidField(field: shown, reason: reason)
         if !strayFaults.contains(fault) { strayFaults.append(fault) }
     }
@@ -231,7 +239,7 @@ private struct DocumentScan {
         let hasMoney = isPresent(.amount) || isPresent(.currency)
         for field in [PaymentField.amount, .currency, .merchant] where !isWrong(field) && !isPresent(field) {
             guard field.isRequired(for: kind) || (hasMoney && field.limit == nil) else { continue }
-            if empty >> field.rawValue & 1 == 1 {
+            if isEmpty(field) {
                 addFault(field, "must not be empty")
             } else {
                 addFault(field, isSeen(field) ? "is required and must not be null" : "is required")
@@ -240,6 +248,7 @@ private struct DocumentScan {
     }
 
     private func isPresent(_ field: PaymentField) -> Bool { texts[field.rawValue].isPresent }
+    private func isEmpty(_ field: PaymentField) -> Bool { empty >> field.rawValue & 1 == 1 }
     private func isSeen(_ field: PaymentField) -> Bool { seen >> field.rawValue & 1 == 1 }
 
     private mutating func readCountry(_ placeholders: () -> Placeholders) -> CountryTag? {

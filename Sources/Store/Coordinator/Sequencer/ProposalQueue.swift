@@ -37,6 +37,10 @@ struct QueuedProposal: Sendable {
 ///
 /// All times are on the monotonic clock, in microseconds.
 struct ProposalQueue {
+    /// Further decisions are expected for this long after the last one, and other proposals leave room for them.
+    private static let decisionsExpectedMilliseconds = 100
+    private static let microsecondsPerMillisecond = 1_000
+
     private let limits: Sequencer.Limits
     private var waiting: Deque<QueuedProposal> = []
     /// Whether the latest turn went to decisions.
@@ -109,7 +113,12 @@ struct ProposalQueue {
     ///
     /// - Parameter holdsBulk: proposals with many rows must wait for PostgreSQL.
     mutating func selectNextEntry(at now: Int64, holdsBulk: Bool) {
-        if pausedUntil.take() != nil, waiting.contains(where: \.endsRebuild) { return moveToHead { $0.endsRebuild } }
+        let wasPaused = pausedUntil != nil
+        pausedUntil = nil
+        if wasPaused, waiting.contains(where: \.endsRebuild) {
+            moveToHead { $0.endsRebuild }
+            return
+        }
         func isOther(_ queued: QueuedProposal) -> Bool { !queued.isDecisions && !(holdsBulk && queued.proposal.isBulk) }
         let other = waiting.first(where: isOther)
         let hasYielded = milliseconds(from: other?.queuedAt, to: now) >= limits.yieldMilliseconds
@@ -150,7 +159,7 @@ struct ProposalQueue {
         return records >= limits.recordsOfSecondEntry
     }
 
-    mutating func recordEntry(records: Int, at now: Int64) { lastEntry = (now, records) }
+    mutating func recordEntry(records: Int, at now: Int64) { lastEntry = (at: now, records: records) }
 
     /// How much longer the proposals should wait for more; nil if their entry is due now.
     func millisecondsToGather(at now: Int64) -> Int? {
@@ -163,7 +172,9 @@ struct ProposalQueue {
         } else if lastEntry.records >= limits.recordsThatGather, isTurnOfDecisions || !areDecisionsFlowing(at: now) {
             rest = limits.gatherMilliseconds - milliseconds(from: lastEntry.at, to: now)
         }
-        return rest > 0 && waiting.reduce(0, { $0 + $1.proposal.byteCount }) < limits.bytesThatHurry ? rest : nil
+        guard rest > 0 else { return nil }
+        let bytes = waiting.reduce(0) { $0 + $1.proposal.byteCount }
+        return bytes < limits.bytesThatHurry ? rest : nil
     }
 
     func isPaused(at now: Int64) -> Bool {
@@ -176,7 +187,12 @@ struct ProposalQueue {
         waiting = waiting.filter(isChosen) + waiting.filter { !isChosen($0) }
     }
 
-    private func areDecisionsFlowing(at now: Int64) -> Bool { milliseconds(from: decisionsAt, to: now) < 100 }
+    private func areDecisionsFlowing(at now: Int64) -> Bool {
+        milliseconds(from: decisionsAt, to: now) < Self.decisionsExpectedMilliseconds
+    }
 
-    private func milliseconds(from time: Int64?, to now: Int64) -> Int { time.map { Int(now - $0) / 1_000 } ?? .max }
+    private func milliseconds(from time: Int64?, to now: Int64) -> Int {
+        guard let time else { return .max }
+        return Int(now - time) / Self.microsecondsPerMillisecond
+    }
 }

@@ -49,7 +49,10 @@ package final class RecentPayments: Sendable {
         }
     }
 
+    /// A full cache has about this many pages, and drops one at a time.
     private static let pageCount = 32
+    /// An estimate of the bytes that a payment costs in the page's two dictionaries and in the allocator.
+    private static let overheadBytes = 256
 
     private let maximumBytes: Int
     /// Newest first.
@@ -138,8 +141,8 @@ package final class RecentPayments: Sendable {
         page.positions[id] = page.payments.count
         for reference in payment.record.references { page.references[reference] = id }
         page.earliestMicroseconds = min(page.earliestMicroseconds, payment.record.occurredAtMicroseconds)
-        // The constant is for the two tables and the allocator.
-        page.bytes += MemoryLayout<Payment>.stride + payment.record.body.count + payment.record.reasons.count + 256
+        page.bytes += MemoryLayout<Payment>.stride + overheadBytes
+        page.bytes += payment.record.body.count + payment.record.reasons.count
         page.payments.append(payment)
     }
 

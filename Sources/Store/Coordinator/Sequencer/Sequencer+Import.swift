@@ -22,10 +22,9 @@ extension Sequencer {
     /// Takes an imported batch as one entry, after a look-up of what memory does not cover.
     func proposeImport(_ batch: ProposedImport, of next: QueuedProposal, term: Term) throws {
         let labels = batch.labels.map(\.label)
-        let mark = ImportLookUp.Mark(
-            term: term, sequence: lastImportSequence)
+        let mark = ImportLookUp.Mark(term: term, sequence: lastImportSequence)
         let mayBeDeleted = state.mayBeDeleted(among: batch.records)
-        let hasIDs = mayBeDeleted.isEmpty || next.known != nil && next.imported?.mark == mark
+        let hasIDs = mayBeDeleted.isEmpty || (next.known != nil && next.imported?.mark == mark)
         let answer = storedPayments(labelledBy: labels, of: next)
         guard hasIDs, !answer.isMissing else {
             var next = next
@@ -49,9 +48,7 @@ extension Sequencer {
         do throws(LedgerError) {
             let before = state.completing(stored)
             let update = try state.proposeImport(
-                batch, deleted: deleted, stored: before, nowMicroseconds: now, sealer: sealer,
-                judge: judge
-            )
+                batch, deleted: deleted, stored: before, nowMicroseconds: now, sealer: sealer, judge: judge)
             let after = before.after(update.command)
             var closing: [ProposedReview] = []
             if case .import(_, let entry)? = update.command {

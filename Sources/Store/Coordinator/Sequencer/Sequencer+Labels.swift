@@ -18,12 +18,14 @@ extension Sequencer {
         var ready: [LookedUpLabels] = []
         var count = 0
         var bytes = 0
-        // A numbered proposal is taken alone, and only after `proposeNextEntry` has looked for its first answer.
-        var isNumberedDue = true
+        // A numbered proposal gets an entry of its own. It must be the first in the queue, because only for that one
+        // has `proposeNextEntry` looked for an earlier answer.
+        var isFirst = true
         gathering: while let next = queue.first, case .labels(let own) = next.proposal,
             ready.first?.proposal.request == nil
         {
-            guard exchange(&isNumberedDue, with: false) || next.request == nil else { break }
+            guard isFirst || next.request == nil else { break }
+            isFirst = false
             let ids = own.map(\.id)
             switch storedPayments(ids, of: next) {
             case .missing:

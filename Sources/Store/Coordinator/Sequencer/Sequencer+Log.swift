@@ -9,9 +9,12 @@ import Synchronization
 
 /// Follows committed entries and changes of leadership.
 extension Sequencer {
+    /// The log is applied in parts of this size. Between them the state is published and the cache is checked for room.
+    private static let bytesPerRead = 1 << 20
+
     func applyCommitted() throws {
         while lastApplied < committed, !speculations.isEmpty || makeRoom() {
-            let entries = try consensus.entries(from: lastApplied.next, through: committed, maxBytes: 1 << 20)
+            let entries = try consensus.entries(from: lastApplied.next, through: committed, maxBytes: Self.bytesPerRead)
             precondition(entries.first?.index == lastApplied.next, "the log gives the entry after the last applied one")
             for entry in entries {
                 try apply(entry)
@@ -43,7 +46,8 @@ extension Sequencer {
             guard let speculation = speculations.popFirst() else {
                 preconditionFailure("entry \(entry.index) of this leader's own term was not prepared by it")
             }
-            return confirm(speculation, at: entry.index)
+            confirm(speculation, at: entry.index)
+            return
         }
         let (command, answers) = try Command.decodeWithAnswers(entry.payload)
         if let opened = try state.apply(command, answers, at: entry.index, sealer: sealer) {
@@ -104,12 +108,10 @@ extension Sequencer {
         if preparation.preparer.withLock({ $0 })?.isCurrent(in: state) == true { return }
         let preparer = state.preparer(sealer: sealer, judge: judge)
         let stored = state.records.stored
-        let replaced = (
-            preparation.preparer.withLock { exchange(&$0, with: preparer) },
-            publishedRecords.withLock { exchange(&$0, with: stored) }
-        )
+        let oldPreparer = preparation.preparer.withLock { exchange(&$0, with: preparer) }
+        let oldRecords = publishedRecords.withLock { exchange(&$0, with: stored) }
         // A store that ends takes its time, for which no reader of a lock should wait.
-        withExtendedLifetime(replaced) {}
+        withExtendedLifetime((oldPreparer, oldRecords)) {}
     }
 
     private func updateWriteWait(isWaiting: Bool) {

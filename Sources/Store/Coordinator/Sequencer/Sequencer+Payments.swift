@@ -90,11 +90,13 @@ extension Sequencer {
             logger.error("refused what can't be opened", metadata: ["error": "\(error)"])
             let owners = proposals.indices.flatMap { repeatElement($0, count: proposals[$0].proposal.groups.count) }
             var others = proposals
-            others.remove(at: owners[unreadable]).reply(.refused(.unreadable))
+            let refused = others.remove(at: owners[unreadable])
+            refused.reply(.refused(.unreadable))
             if others.contains(where: \.proposal.isPayments) {
-                return try proposeEntry(ofPayments: others, known: known, term: term)
+                try proposeEntry(ofPayments: others, known: known, term: term)
+            } else {
+                queue.separate(others)
             }
-            queue.separate(others)
         }
     }
 }

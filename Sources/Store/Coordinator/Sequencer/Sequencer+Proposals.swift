@@ -15,7 +15,8 @@ extension Sequencer {
             if consensus.logBytes > limits.logBytes {
                 // The log may be waiting for a checkpoint before it can be compacted.
                 saveIfDue(isUrgent: true)
-                return queue.refuseAll(as: .overloaded)
+                queue.refuseAll(as: .overloaded)
+                return
             }
             guard !isHeld(), millisecondsToGather == nil else { return }
             queue.selectNextEntry(at: clock.monotonic(), holdsBulk: isHeldByPostgres())
@@ -61,9 +62,8 @@ extension Sequencer {
         while speculations.count < limits.entriesAhead {
             // A revoked entry ends at time zero, which needs no clock.
             let time = mayExpire() ? now : 0
-            let change: (any Change)? =
-                time > 0 && state.control.hasEndedAccess(at: time)
-                ? AccessChange.expire : state.registry.removalOfEnded(at: time)
+            let hasEndedAccess = time > 0 && state.control.hasEndedAccess(at: time)
+            let change: (any Change)? = hasEndedAccess ? AccessChange.expire : state.registry.removalOfEnded(at: time)
             guard let change else { return }
             let update = try applyOwnChange(change)
             guard update.command != nil else { return }
@@ -73,9 +73,9 @@ extension Sequencer {
     }
 
     /// An end needs no second person.
-    private func applyOwnChange<Kind: Change>(_ change: Kind, as author: String = "redoubt") throws -> Taken<
-        EncodedOutcome
-    > {
+    private func applyOwnChange<Kind: Change>(
+        _ change: Kind, as author: String = "redoubt"
+    ) throws -> Taken<EncodedOutcome> {
         try state.propose(change, by: leaderView(), author: author, nowMicroseconds: now)
             .map { EncodedOutcome($0, of: Kind.self) }
     }
@@ -138,7 +138,9 @@ extension Sequencer {
                 proposal: next.proposal, outcome: .repeated(first), command: nil,
                 timeMicroseconds: max(now, state.timeMicroseconds), requests: [(next.request ?? first.request, nil)]))
         guard let index else {
-            return speculations[speculations.count - 1].replies.append((next.reply, .repeated(first)))
+            // The first answer is not committed yet, so this one waits for the newest pending entry.
+            speculations[speculations.count - 1].replies.append((next.reply, .repeated(first)))
+            return
         }
         next.reply(.committed(index, .repeated(first)))
     }
@@ -180,9 +182,12 @@ extension Sequencer {
         let isSoleCause = update.command != nil && proposals.count == 1
         var update = update
         var answers: [Answer] = []
-        // A node sends nothing again after an answer, but a client may.
-        for case (let request, let given?) in requests
-        where isSoleCause || request.fingerprint != nil && !given.isRefusal {
+        for (request, given) in requests {
+            guard let given else { continue }
+            // An answer is kept if the request has caused the entry by itself, or if it has a client's key. A node sends
+            // nothing again after an answer, but a client may.
+            let usesUpKey = request.fingerprint != nil && !given.isRefusal
+            guard isSoleCause || usesUpKey else { continue }
             let answer = Answer(to: request, outcome: given.encoded)
             update = state.propose(answer, with: update, nowMicroseconds: now)
             answers.append(answer)
@@ -217,7 +222,8 @@ extension Sequencer {
     /// For proposals whose entry is too large. Payments and outcomes that were only taken together get an entry each.
     private func refuseOrSeparate(_ proposals: [QueuedProposal]) {
         if proposals.count > 1, proposals.contains(where: { $0.proposal.isPayments || $0.proposal.isOutcomes }) {
-            return queue.separate(proposals)
+            queue.separate(proposals)
+            return
         }
         for proposal in proposals { proposal.reply(.refused(.tooLarge)) }
     }

@@ -73,13 +73,34 @@ package final class Sequencer: @unchecked Sendable {
         case stop
     }
 
+    /// The kinds of input that stay in the inbox until the thread wakes for another reason.
+    struct DeferredInputs: Sendable {
+        var commits = false
+        var proposals = false
+    }
+
+    /// How the thread waits for its next inputs.
+    private struct Wait {
+        /// A follower without work needs no timer, since every input wakes it.
+        static let idleFollowerMilliseconds = 60_000
+        /// An idle leader wakes this often to remove what has expired, such as entries of lists.
+        static let idleLeaderMilliseconds = 500
+        /// Proposals that wait for a commit, PostgreSQL, the clock or the cache are looked at again this often.
+        static let heldMilliseconds = 20
+        /// The writer sends no input when it has finished, so the thread polls this often while it depends on a write.
+        static let busyMilliseconds = 5
+
+        var milliseconds: Int
+        var defers = DeferredInputs()
+    }
+
     struct Inbox: Sendable {
         var inputs: [Input] = []
         var proposals = 0
         var bytes = 0
         var isStopped = false
         /// The inputs for which the thread need not wake now.
-        var defers = (commits: false, proposals: false)
+        var defers = DeferredInputs()
 
         /// Those before any other input.
         mutating func dequeueLeadingProposals() -> [Input] {
@@ -222,8 +243,13 @@ package final class Sequencer: @unchecked Sendable {
     package func removeWriteWait() -> Duration {
         writeWait.withLock { wait in
             let now = ContinuousClock.now
-            defer { wait = (wait.since == nil ? nil : now, .zero) }
-            return wait.earlier + (now - (wait.since ?? now))
+            var total = wait.earlier
+            wait.earlier = .zero
+            if let since = wait.since {
+                total += now - since
+                wait.since = now
+            }
+            return total
         }
     }
 
@@ -259,8 +285,12 @@ package final class Sequencer: @unchecked Sendable {
             return nil
         }
         if let refusal { return reply(.refused(refusal)) }
-        var (proposal, request) = (proposal, RequestNumber?.none)
-        if case .numbered(let number, let content) = proposal { (proposal, request) = (content, number) }
+        var proposal = proposal
+        var request: RequestNumber?
+        if case .numbered(let number, let content) = proposal {
+            proposal = content
+            request = number
+        }
         let queued = QueuedProposal(proposal: proposal, request: request, queuedAt: clock.monotonic()) {
             [self] answer in
             inbox.withLock { inbox in
@@ -353,13 +383,13 @@ package final class Sequencer: @unchecked Sendable {
     var usesThreads: Bool { thread.withLock { $0 != nil } }
 
     private func run() {
-        var pause = work(on: [.committed(lastApplied)])
-        while let (milliseconds, defers) = pause {
-            _ = inbox.wait(timeoutMilliseconds: milliseconds) { inbox in
-                inbox.defers = defers
+        var nextWait = work(on: [.committed(lastApplied)])
+        while let wait = nextWait {
+            _ = inbox.wait(timeoutMilliseconds: wait.milliseconds) { inbox in
+                inbox.defers = wait.defers
                 return inbox.inputs.contains(where: inbox.isUrgent) ? true : nil
             }
-            pause = work(on: inbox.withLock { exchange(&$0.inputs, with: []) })
+            nextWait = work(on: inbox.withLock { exchange(&$0.inputs, with: []) })
         }
     }
 
@@ -368,7 +398,7 @@ package final class Sequencer: @unchecked Sendable {
     package func work() -> Int? { work(on: inbox.withLock { exchange(&$0.inputs, with: []) })?.milliseconds }
 
     /// Handles the inputs and takes waiting proposals. Returns how to wait for more, or nil after the end.
-    private func work(on inputs: [Input]) -> (milliseconds: Int, defers: (commits: Bool, proposals: Bool))? {
+    private func work(on inputs: [Input]) -> Wait? {
         let appliedBefore = lastApplied
         var inputs = inputs[...]
         do {
@@ -381,23 +411,42 @@ package final class Sequencer: @unchecked Sendable {
             }
             // The answers of a commit release this node's next batch, which would otherwise miss the next entry.
             for input in inbox.withLock({ $0.dequeueLeadingProposals() }) { try handle(input) }
-            if lastApplied < committed { try catchUp() } else if saver.isBusy(with: state) { saveIfDue() }
+            if lastApplied < committed {
+                try catchUp()
+            } else if saver.isBusy(with: state) {
+                saveIfDue()
+            }
             try proposeWaiting()
         } catch {
             onFailure(error)
             shutDown(unhandled: inputs)
             return nil
         }
+        return chooseWait(hasApplied: lastApplied > appliedBefore)
+    }
+
+    private func chooseWait(hasApplied: Bool) -> Wait {
         let isBusy = saver.isBusy(with: state) || lastApplied < committed
         guard case .leading = leadership else {
-            return lastApplied > appliedBefore
-                ? (limits.applyDelayMilliseconds, (true, false)) : (isBusy ? 5 : 60_000, (false, false))
+            if hasApplied {
+                return Wait(milliseconds: limits.applyDelayMilliseconds, defers: DeferredInputs(commits: true))
+            }
+            return Wait(milliseconds: isBusy ? Wait.busyMilliseconds : Wait.idleFollowerMilliseconds)
         }
+        // While no entry may begin, a small proposal has to wait for the next commit, which wakes the thread anyway.
         let isAhead = !mayBeginEntry
-        // Entries of lists wait for their end, and proposals may wait for PostgreSQL or for the time.
-        let pause =
-            queue.isEmpty && state.control.isCurrent ? 500 : isAhead ? 20 : millisecondsToGather ?? (isHeld() ? 20 : 0)
-        return (isBusy ? min(pause, 5) : pause, (false, isAhead))
+        var milliseconds: Int
+        if queue.isEmpty && state.control.isCurrent {
+            milliseconds = Wait.idleLeaderMilliseconds
+        } else if isAhead {
+            milliseconds = Wait.heldMilliseconds
+        } else if let millisecondsToGather {
+            milliseconds = millisecondsToGather
+        } else {
+            milliseconds = isHeld() ? Wait.heldMilliseconds : 0
+        }
+        if isBusy { milliseconds = min(milliseconds, Wait.busyMilliseconds) }
+        return Wait(milliseconds: milliseconds, defers: DeferredInputs(proposals: isAhead))
     }
 
     private func handle(_ input: Input) throws {

@@ -73,6 +73,9 @@ extension LedgerDatabase {
 }
 
 extension LedgerStore: LedgerDatabase {
+    /// How long a look-up waits for a PostgreSQL that lags. It then fails, so that its proposal does not hang.
+    private static let sequencerLookUpTimeout = Duration.seconds(1)
+
     package func lookUp(_ question: LookUp, completion: @escaping @Sendable (Result<LookUp.Answer, any Error>) -> Void)
     {
         Task {
@@ -85,8 +88,8 @@ extension LedgerStore: LedgerDatabase {
     }
 
     private func answer(_ question: LookUp) async throws -> LookUp.Answer {
-        let deadline = ContinuousClock.now + .seconds(1)
-        var answer: LookUp.Answer = (nil, nil)
+        let deadline = ContinuousClock.now + Self.sequencerLookUpTimeout
+        var answer: LookUp.Answer = (duplicates: nil, payments: nil)
         if !question.ids.isEmpty {
             answer.duplicates = try await lookUp(
                 ids: question.ids, keys: [], atLeast: question.atLeast, deadline: deadline)
