@@ -1,7 +1,7 @@
 import API
 import Ledger
 
-/// For the log and for a status. Clients get a problem document with more.
+/// The description is for the node's log and its status. Clients get a problem document, which says more.
 extension BackendError: CustomStringConvertible {
     public var description: String {
         switch self {

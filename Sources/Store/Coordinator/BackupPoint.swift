@@ -7,12 +7,19 @@ import Replica
 import Security
 import Synchronization
 
-/// Where a full backup is made: a copy of the state, and the log from there to the entry of the tables.
+/// The point in the log at which a full backup is made.
+///
+/// The state and PostgreSQL's tables apply the log independently, but a backup must show both at the same entry. So it
+/// starts from a copy of the committed state and keeps the log after that copy. Once a transaction sees the tables at
+/// some entry, the copy applies the log up to the same one.
 package final class BackupPoint: Sendable {
-    /// Nil: the entry is whichever the database is at.
+    /// Keeps PostgreSQL at the requested entry. If it is nil, the backup is made at whichever entry the tables have
+    /// reached.
     fileprivate let hold: ApplyHold?
+    /// The index of the state's copy. The copy can only go forward, so the tables must be at this entry or a later one.
     fileprivate let earliestIndex: LogIndex
-    /// Handed over, so that the log and this copy of the state are free as soon as the checkpoint is made.
+    /// `committedState(of:at:)` moves these out, so that the log and the copy are released as soon as the checkpoint is
+    /// made.
     fileprivate let copy: Mutex<(hold: LogHold?, committed: CommittedFold)?>
 
     fileprivate init(hold: ApplyHold?, log: LogHold?, committed: CommittedFold) {
@@ -41,9 +48,11 @@ extension Coordinator {
         return point
     }
 
-    /// Gives `write` a snapshot whose state is at the same entry as its tables. Returns it with the digest there.
+    /// Passes a snapshot to `write` whose state is at the same entry as its tables. Returns the snapshot and its
+    /// digest.
     ///
-    /// - Parameter writeRecords: runs beside the export of the tables, so that neither holds its moment for the other.
+    /// - Parameter writeRecords: runs at the same time as the export of the tables, so that neither has to keep its
+    ///   view of the data while it waits for the other.
     package func exportBackup(
         of point: BackupPoint, pace: Pace, sink: any PieceSink, write: @escaping @Sendable ([UInt8]) throws -> Void,
         writeRecords: @escaping @Sendable (RecordSource) throws -> Void
@@ -77,7 +86,8 @@ extension Coordinator {
         }
     }
 
-    /// To be called once, when a transaction sees the tables at `applied`.
+    /// Advances the point's copy of the state to `applied`, the entry at which a transaction sees the tables. It
+    /// consumes the copy, so it must be called only once.
     private func committedState(of point: BackupPoint, at applied: LogIndex) throws -> CommittedFold {
         point.hold?.release()
         if let hold = point.hold, hold.index != applied { throw ApplyHold.Missed() }

@@ -1,16 +1,16 @@
 package import Ledger
 
 extension Command {
-    /// A request with more payments is bulk work itself.
+    /// The most payments in a request for which a customer is assumed to wait. A larger request counts as bulk work.
     package static let paymentsOfLiveRequest = 10
 
-    /// The number of its requests that background work gives way to.
+    /// The number of the command's requests that background work gives way to.
     package var liveRequestCount: Int {
         guard case .transactions(_, let groups, _) = self else { return 0 }
         return groups.count { (1...Self.paymentsOfLiveRequest).contains($0.records.count) }
     }
 
-    /// The payments of its other requests, and of the larger batches of streams.
+    /// The number of payments in the command's larger requests and batches of streams.
     package var batchedPaymentCount: Int {
         guard case .transactions(_, let groups, _) = self else { return 0 }
         var count = 0

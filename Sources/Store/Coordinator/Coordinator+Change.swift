@@ -9,7 +9,7 @@ public import Security
 public struct Author: Sendable, Equatable, ExpressibleByStringLiteral {
     /// A client's Idempotency-Key.
     public struct Key: Sendable, Equatable {
-        /// The key with the method and the path: it means nothing at another one.
+        /// The key together with the request's method and path. The same key on another route is unrelated.
         var scope: String
         let content: SHA256Digest
 
@@ -22,7 +22,8 @@ public struct Author: Sendable, Equatable, ExpressibleByStringLiteral {
     /// A token's subject, cut to the length that an entry may hold.
     public let name: String
     public private(set) var key: Key?
-    /// What the key was answered with before. Such a request needs no preparation, which might fail by now.
+    /// The first answer to the key, if the request is a repetition. Such a request skips its preparation, which might
+    /// fail by now.
     package var first: Committed<ProposalOutcome>?
 
     public init(_ subject: String, key: Key? = nil) {
@@ -32,7 +33,8 @@ public struct Author: Sendable, Equatable, ExpressibleByStringLiteral {
 
     public init(stringLiteral subject: String) { self.init(subject) }
 
-    /// For a request that makes several proposals, counted from zero.
+    /// The author of one proposal of a request that makes several. Each part has its own key. Parts are counted from
+    /// zero.
     package func part(_ number: Int) -> Author {
         var part = self
         if number > 0 {
@@ -46,7 +48,7 @@ public struct Author: Sendable, Equatable, ExpressibleByStringLiteral {
 /// The outcome of a proposal that is committed on a majority. For a repeated request, all of it is that of the first.
 public struct Committed<Outcome: Sendable & Equatable>: Sendable, Equatable {
     public let outcome: Outcome
-    /// It is committed at or below this entry.
+    /// The proposal is committed at or below this entry.
     public let index: UInt64
     /// See `RequestNumber.memo`.
     let memo: [UInt8]
@@ -68,8 +70,11 @@ public struct Committed<Outcome: Sendable & Equatable>: Sendable, Equatable {
     }
 }
 
-/// Everything that changes the ledger but payments. Each request takes effect once and gets its first
-/// outcome, also if this node sends it again after an election, or a client with its Idempotency-Key.
+/// Commits everything that changes the ledger, except payments.
+///
+/// A request may reach the leader twice: this node sends it again after an election, and a client may repeat it with
+/// its Idempotency-Key. So it carries a `RequestNumber`, under which the state keeps the outcome. The request then
+/// takes effect once, and every repetition gets the first outcome.
 extension Coordinator {
     /// Returns once the change is committed on a majority.
     @discardableResult
@@ -84,7 +89,7 @@ extension Coordinator {
         ).map { $0.decoded(as: Kind.self) }
     }
 
-    /// The same for any proposal.
+    /// Returns once the proposal is committed on a majority.
     package func commit(
         _ proposal: Proposal, by author: Author, memo: [UInt8] = [], deadlineMilliseconds: Int? = nil
     ) async throws(BackendError) -> Committed<ProposalOutcome> {
@@ -104,7 +109,8 @@ extension Coordinator {
         return try Committed(answer, at: index, memo: author.key == nil ? memo : answer.request.memo)
     }
 
-    /// The author with what its key was answered with before. Throws if the key belongs to another content.
+    /// Returns the author with the first answer to its key, if there is one. Throws if the key was used for other
+    /// content.
     public func recognise(_ author: Author) async throws(BackendError) -> Author {
         try await folded(.linearizable, deadline: requestDeadline)
         guard let request = number(of: author) else { return Author(author.name) }
@@ -133,7 +139,7 @@ extension Coordinator {
         return try await commit(.verification(id: id), by: "").index
     }
 
-    /// Nil without a key.
+    /// The number that the author's Idempotency-Key gives a request; nil without a key.
     package func number(of author: Author, memo: [UInt8] = []) -> RequestNumber? {
         author.key.map {
             RequestNumber(
@@ -142,17 +148,19 @@ extension Coordinator {
         }
     }
 
-    /// Afterwards `clusterVersion` is the same. Before, a node that has just started knows only the version of its
-    /// checkpoint, and a follower may not have folded the end of an upgrade.
+    /// Returns the cluster's version with all that was committed before the call, and brings `clusterVersion` up to
+    /// date. That property alone may lag: a node that has just started knows only the version of its checkpoint, and a
+    /// follower may not have applied the end of an upgrade.
     @discardableResult
     public func currentVersion() async throws(BackendError) -> ClusterVersion {
         if clusterVersion < .latest { try await folded(.linearizable, deadline: requestDeadline) }
         return clusterVersion
     }
 
-    /// Throws until the upgrade to this version is finished.
+    /// Throws until the upgrade to this version is finished. A running cluster has at least the release before this
+    /// program, so only a later version needs a check.
     ///
-    /// - Parameter what: in the plural.
+    /// - Parameter what: the name of the feature in the plural, for the error.
     package func require(_ version: ClusterVersion, for what: String) async throws(BackendError) {
         guard max(clusterVersion, .previous) < version, try await currentVersion() < version else { return }
         throw .conflict(code: .upgradeNotFinished, detail: "\(what) begin when the upgrade is finished")

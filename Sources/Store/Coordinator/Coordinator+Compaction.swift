@@ -18,7 +18,7 @@ extension Coordinator {
     /// The pause before a purge tries again to compact a store that made it wait.
     private static let compactionRetryDelay = Duration.milliseconds(100)
 
-    /// Drops the part of the log that is not needed. To be called about once a second.
+    /// Drops the part of the log that is not needed. The node calls this about once a second.
     public func compact() async {
         let pressure = LogPressure(
             bytes: replica.logBytes, retained: options.logBytesRetained, maximum: options.logBytesMaximum)
@@ -55,8 +55,8 @@ extension Coordinator {
         try await checkpoints.removeOlder()
     }
 
-    /// Leaves nothing in the store's files that the entries so far have removed. Waits for a backup that still reads it, and
-    /// for room on the disk.
+    /// Rewrites the store's files, so that they keep nothing that the entries so far have removed. Waits for a backup
+    /// that still reads the old files, and for room on the disk.
     private func compactRecords(givesWay: Bool) async throws {
         try await writeCheckpoint()
         while let store = try await settledStore() {
@@ -72,7 +72,7 @@ extension Coordinator {
         }
     }
 
-    /// The store, once the state has gone on from the last write to it.
+    /// Returns the store after the state has picked up the result of the last write to it.
     private func settledStore() async throws -> (any KeyValueStore)? {
         try await sequencer.call { sequencer in
             sequencer.saveIfDue()
@@ -80,14 +80,14 @@ extension Coordinator {
         }
     }
 
-    /// For the profiles and counters of one replay of the history. Its files end with it.
+    /// Makes a storage for the profiles and counters of one replay of the history. Its files are deleted with it.
     ///
-    /// - Parameter givesWay: whether writing them is background work.
+    /// - Parameter givesWay: whether writing the files is background work.
     package func storageForReplay(givesWay: Bool = true) -> RecordStorage? {
         options.storage?.secondary.makeRecordStorage(share: givesWay ? store.backgroundShare : .unlimited)
     }
 
-    /// Spares the next start a long replay.
+    /// Writes a checkpoint if that spares the next start a long replay.
     package func checkpointBeforeStop() async {
         guard known(\.isCurrent), let bytes = try? await sequencer.bytesSinceCheckpoint() else { return }
         guard bytes > Self.logBytesWorthFinalCheckpoint else { return }
@@ -95,7 +95,7 @@ extension Coordinator {
         try? await writeCheckpoint(within: Self.finalCheckpointTimeout)
     }
 
-    /// Returns when a checkpoint with all that is folded now is durable.
+    /// Returns when a checkpoint with all entries that the state has applied by now is durable.
     package func writeCheckpoint(within limit: Duration? = nil) async throws {
         let start = ContinuousClock.now
         let index = foldedIndex

@@ -4,10 +4,12 @@ public import Ledger
 import LedgerStore
 import Raft
 
-/// What a request must know of stored payments. The state's index and `RecentPayments` answer first, so that a checkout
-/// never waits for a PostgreSQL. That is asked only about older payments.
+/// Finds the stored payments that a request names.
+///
+/// The state's index and `RecentPayments` answer first, so that a checkout never waits for PostgreSQL. The database is
+/// asked only about older payments.
 extension Coordinator {
-    /// So many reads of the index take the ledger's thread a few milliseconds.
+    /// The most keys in one read of the index. This many keep the sequencer's thread busy for a few milliseconds.
     private static let keysOfRead = 200
 
     /// The id of the stored payment with each reference; nil where there is none.
@@ -19,7 +21,8 @@ extension Coordinator {
         return keys.map { known[$0]?.first }
     }
 
-    /// Never waits. The payment may have been deleted by an entry that this node has yet to fold.
+    /// Looks the reference up among the recent payments, and never waits. The payment may have been deleted by an entry
+    /// that this node has yet to apply.
     public func recentID(ofReference reference: String) -> TransactionID? {
         sequencer.recentPayments.holder(ofReference: IdempotencyKey(reference: reference.inNormalForm, blindIndex))
     }
@@ -30,7 +33,8 @@ extension Coordinator {
         var indexed: [IdempotencyKey: (known: KnownKey, isStored: Bool)] = [:]
         _ = try await lookUpInIndex(keys, consistency, into: &indexed) { [sequencer] key, state in
             guard let known = state.knownKey(key) else { return .absent }
-            // The index keeps a deleted payment's reference for a while.
+            // The index keeps a deleted payment's reference for a while. So after any deletion, only `RecentPayments`
+            // or the database can confirm that the payment exists.
             let isStored = state.control.privacy.deletions == 0 || sequencer.recentPayments[known.first] != nil
             return .found((known: known, isStored: isStored))
         }
@@ -46,16 +50,16 @@ extension Coordinator {
     }
 
     struct FoundPayment: Sendable {
-        /// The newest: see `Amendment`.
+        /// The payment's newest body: see `Amendment`.
         let body: [UInt8]
-        /// The body that it came with. For a payment that is not recent, the newest too.
+        /// The body that the payment came with. If the payment is not recent, this is the newest body too.
         let firstBody: [UInt8]
         let fingerprint: UInt64
         let outcome: OutcomeReport?
         let decision: ScoredDecision
     }
 
-    /// With all that was acknowledged before the call.
+    /// Returns the stored payments, with all that was acknowledged before the call.
     func storedPayments(among ids: [TransactionID]) async throws(BackendError) -> [TransactionID: FoundPayment] {
         var found: [TransactionID: FoundPayment] = [:]
         let rest = try await lookUpInIndex(ids, .linearizable, into: &found) { [sequencer] id, state in
@@ -87,7 +91,7 @@ extension Coordinator {
         case unknown
     }
 
-    /// Returns the keys that remain unknown.
+    /// Looks the keys up in the state and adds the results to `found`. Returns the keys that remain unknown.
     private func lookUpInIndex<Key: Sendable, Value: Sendable>(
         _ keys: [Key], _ consistency: ReadConsistency, into found: inout [Key: Value],
         _ look: @escaping @Sendable (Key, LedgerState) -> IndexAnswer<Value>

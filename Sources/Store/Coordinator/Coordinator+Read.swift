@@ -25,15 +25,16 @@ extension Coordinator {
     /// How often a read checks whether the state has reached its read index. It is short because a client waits.
     private static let statePollInterval = Duration.milliseconds(2)
 
-    /// A part of the control state as this node has folded it. Never waits.
+    /// Returns a part of the committed control state, as far as this node has applied the log. Never waits.
     package func known<Part: Sendable>(_ look: (ControlState) -> Part) -> Part {
         sequencer.published.withLock { look($0) }
     }
 
-    /// The term of the last entry that this node has folded.
+    /// The term of the last entry that this node's state has applied.
     package var foldedTerm: Term { Term(sequencer.publishedTerm.load(ordering: .acquiring)) }
 
-    /// The next entries of those that this node has folded. Blocks, and throws if the log no longer has them.
+    /// Returns the entries after the index, as far as the state has applied them. Blocks, and throws if the log no
+    /// longer has them.
     package func foldedEntries(after index: LogIndex, maxBytes: Int) throws -> [LogEntry] {
         try sequencer.consensus.entries(from: index.next, through: foldedIndex, maxBytes: maxBytes)
     }
@@ -62,7 +63,7 @@ extension Coordinator {
         let deadline = ContinuousClock.now + Self.digestTimeout
         do {
             let content = try await store.digest(at: index, deadline: deadline)
-            // Every entry that PostgreSQL applies also wakes the fold's thread.
+            // Every entry that PostgreSQL applies also wakes the sequencer's thread, so the state's digest follows.
             while true {
                 if let state = sequencer.digests.digest(at: index), let chain = sequencer.digests.audit(at: index) {
                     var digest = NodeDigest(
@@ -86,7 +87,7 @@ extension Coordinator {
         }
     }
 
-    /// Whether this node is at work on that digest, so that it is worth waiting for.
+    /// Whether this node may still be computing that digest, so that it is worth waiting for.
     public func isDigesting(at index: LogIndex) -> Bool { store.isDigesting(at: index) || sequencer.digests.isRunning }
 
     /// The index that must be applied before a read; zero accepts any state. Every read for a client begins here.
@@ -106,7 +107,7 @@ extension Coordinator {
         }
     }
 
-    /// Waits until the fold has reached the index that the read requires.
+    /// Waits until the state has reached the index that the read requires.
     package func folded(_ consistency: ReadConsistency, deadline: ContinuousClock.Instant) async throws(BackendError) {
         let floor = try await freshness(consistency, deadline: deadline)
         while foldedIndex < floor {
@@ -118,7 +119,7 @@ extension Coordinator {
         }
     }
 
-    /// Reads the folded state for a client.
+    /// Reads the state for a client, once it is as fresh as the consistency demands.
     package func read<Value: Sendable>(
         _ consistency: ReadConsistency, _ look: @escaping @Sendable (LedgerState, Judge) -> Value
     ) async throws(BackendError) -> Value {
@@ -126,7 +127,7 @@ extension Coordinator {
         return try await read(look)
     }
 
-    /// Reads the state that this node has folded, which holds only committed entries.
+    /// Reads the state as it is now. The result is returned only when everything that the read saw is committed.
     package func read<Value: Sendable>(
         _ look: @escaping @Sendable (LedgerState, Judge) -> Value
     ) async throws(BackendError) -> Value {
@@ -137,11 +138,12 @@ extension Coordinator {
         }
     }
 
-    /// As `reading`, but through another member while this node's PostgreSQL is away.
+    /// Works like `reading`, but asks another member while this node's PostgreSQL is away.
     package func relaying<Value: Sendable>(_ body: () async throws -> Value) async throws(BackendError) -> Value {
         try await reading { try await store.relaying(body) }
     }
 
+    /// Runs a read of this node's PostgreSQL, and turns its errors into those for a client.
     package func reading<Value: Sendable>(_ body: () async throws -> Value) async throws(BackendError) -> Value {
         try checkTables()
         do {

@@ -2,15 +2,20 @@ import Basics
 package import Ledger
 import Raft
 
-/// Payments that are sent again with their outcomes: see `Resending`.
+/// Handles payments that are sent again with their outcomes: see `Resending`.
 ///
-/// The payments of a request are committed first and its outcomes afterwards. If the request fails in between, its
-/// repetition is refused by the leader as the request was, and comes here again.
+/// The leader compares only fingerprints, so it refuses a known payment that has gained an outcome. The receiving node
+/// then fetches the stored payments, compares the content, and proposes the request again with such payments as
+/// duplicates. What they add becomes reports.
+///
+/// The payments of a request are committed first and its outcomes afterwards. If the request fails in between, the
+/// leader refuses its repetition as it refused the request, and the repetition comes here again.
 extension Coordinator {
-    /// So many reports fit an entry with two of the largest bodies each.
+    /// This many reports fit an entry, even if each has two bodies of the largest size.
     package static let detailedReportsPerEntry = 250
 
-    /// What becomes of a group that the leader has refused for its key, its ids or its references.
+    /// Resolves a group that the leader has refused for its key, its ids or its references, and returns its final
+    /// outcome.
     func resend(
         _ submission: Submission, _ original: ProposedGroup, refusedAs refusal: GroupOutcome, at index: LogIndex,
         _ deadline: ContinuousClock.Instant, onRepetition: @escaping @Sendable () -> Void
@@ -18,7 +23,8 @@ extension Coordinator {
         var index = index
         var outcome = refusal
         var tried = original.records
-        // A first request may arrive at any moment. So there is another turn as long as more payments are found.
+        // The first request for a payment may arrive at any moment. So the loop repeats as long as it finds more stored
+        // payments.
         while true {
             let key = outcome == .keyReused ? original.key : nil
             guard let found = try await compare(submission.transactions, original.records, key: key) else {
@@ -50,8 +56,8 @@ extension Coordinator {
         }
     }
 
-    /// The same for a batch of a stream. It never comes again once its offsets are committed, so here the outcomes come
-    /// first. Records that contradict their payments become dead letters.
+    /// Resolves a refused batch of a stream. A batch never comes again once its offsets are committed, so here the
+    /// outcomes are committed first. Records that contradict their payments become dead letters.
     func resend(
         streamBatch original: ProposedGroup, ownTopics: Set<String>, _ deadline: ContinuousClock.Instant
     ) async throws(BackendError) -> (LogIndex, GroupOutcome) {
@@ -101,9 +107,11 @@ extension Coordinator {
             transaction: transaction, id: record.id, isOccurrenceGiven: record.fingerprint == withTime.fingerprint)
     }
 
-    /// Compares the transactions, whose records these are, with the stored payments that they name.
+    /// Compares the transactions with the stored payments that they name.
     ///
-    /// - Parameter key: that of an earlier request, which names its payments by their places.
+    /// - Parameters:
+    ///   - records: the sealed form of each transaction, in the same order.
+    ///   - key: the key of an earlier request, whose payments are matched by their positions.
     /// - Returns: nil if that request had other ids or another number of payments.
     package func compare(
         _ transactions: [SubmittedTransaction], _ records: [ProposedRecord], key: IdempotencyKey? = nil
@@ -148,7 +156,8 @@ extension Coordinator {
         var last = LogIndex.zero
         for start in stride(from: 0, to: reports.count, by: Self.detailedReportsPerEntry) {
             let part = Array(reports[start...].prefix(Self.detailedReportsPerEntry))
-            // Other errors say that nothing was taken, but the request's new payments are committed.
+            // Any other error would tell the client that nothing was stored, but the request's new payments are
+            // committed.
             guard let (index, outcome) = try? await forwarder.submit(.outcomes(part), deadline: deadline) else {
                 throw .deadlineExceeded
             }

@@ -10,15 +10,22 @@ import Synchronization
 public enum StreamOutcome: Sendable, Equatable {
     /// The batch is committed on a majority, at or below the index. The next batch continues after it.
     case taken(StreamReceipt, commitIndex: UInt64)
-    /// The batch does not continue the ledger's offsets, and nothing of it was taken. The entry with this outcome is
+    /// The batch does not continue the ledger's offsets, and nothing of it was stored. The entry with this outcome is
     /// committed.
     case refused(StreamRefusal)
 }
 
 /// Carries payments from this node to the leader's ledger, and turns its outcomes into receipts.
 ///
-/// The node encrypts the payments, and `LeaderForwarder` brings them to the leader. The ledger refuses a known id or reference
-/// with other content. Such a payment may still be a repetition that brings its outcome: see `Coordinator+Resend`.
+/// A payment has been parsed and has passed the `Intake` when it comes here. It then goes this way:
+///
+/// 1. `seal` gives it an id and a fingerprint, and encrypts it. The payments of one request form a `ProposedGroup`.
+/// 2. `LeaderForwarder` sends the group to the leader, and sends it again after an election.
+/// 3. The leader's `Sequencer` drops duplicates, scores the new payments, and appends them to the log.
+/// 4. When that entry is committed, the outcome comes back, and `submit` turns it into a receipt.
+///
+/// The ledger refuses a known id or reference with other content. Such a payment may still be a repetition that brings
+/// its outcome: see `Coordinator+Resend`.
 extension Coordinator {
     /// An error says exactly which references are in use only for up to this many payments, since each costs a look-up.
     private static let reusedPaymentsLookedUp = 32
@@ -28,10 +35,10 @@ extension Coordinator {
     /// The numbers of this node and of the leader; nil while it knows no leader.
     public var leadership: (node: UInt64, leader: UInt64)? { forwarder.leader.map { (node.number, $0.number) } }
 
-    /// As far as this node has folded the log.
+    /// The rules in force, as far as this node has applied the log.
     public var activeRules: RuleProgram { known { $0.registry.program } }
 
-    /// What the payment would get after all that is acknowledged. Stores and counts nothing.
+    /// Returns the decision that the payment would get after all that is acknowledged. Stores and counts nothing.
     public func dryRun(_ submitted: SubmittedTransaction) async throws(BackendError) -> ScoredDecision {
         let record = ProposedRecord(
             sealing: submitted.transaction, id: ids.next(), isOccurrenceGiven: true, sealer,
@@ -82,7 +89,9 @@ extension Coordinator {
                 if let id { ids[name.position] = id }
             }
             items = ids.map { .init(id: $0, isDuplicate: true, decision: nil) }
-        // Only what is known already is submitted again, so nothing is stored in another form.
+        // Stored payments may have texts that are not normalised, and then have the fingerprint of the texts as they
+        // were sent. So a refused request is tried once more in that form. Only what is known already is submitted
+        // again, so nothing new is stored in that form.
         case .keyReused:
             guard let sent = submission.asSent() else { throw .idempotencyKeyReused }
             return try await submit(sent)
@@ -117,7 +126,7 @@ extension Coordinator {
     ) async throws(BackendError) -> [SubmissionReceipt.Item] {
         let suspects = items.indices.filter { items[$0].isDuplicate && items[$0].id == group.records[$0].id }
         let chosenIDs = suspects.compactMap { submission.transactions[$0].id }
-        // Other errors say that nothing was taken.
+        // Any other error would tell the client that nothing was stored.
         guard let stored = try? await storedPayments(among: chosenIDs) else { throw .deadlineExceeded }
         var items = items
         for index in suspects {
@@ -130,14 +139,15 @@ extension Coordinator {
         return items
     }
 
-    /// The leader may have put it under a new key.
+    /// Whether the stored body is this record's own. The leader may have encrypted it again under a new key.
     private func isCopy(_ body: [UInt8]?, of record: ProposedRecord) -> Bool {
         guard let body, let key = KeyID(ofSealed: body) else { return false }
         guard key != KeyID(ofSealed: record.body) else { return body == record.body }
         return body == (try? Resealer(sealer, to: key, from: sealer.ring.keyIDs))?.body(record.body, of: record.id)
     }
 
-    /// Which of a refused payment's references a stored payment has. All of them if that cannot be told.
+    /// Returns those references of a refused payment that belong to a stored payment, or all of them if that is not
+    /// known.
     private func storedReferences(among references: [String], looksUp: Bool) async -> [String] {
         guard references.count > 1, looksUp, let owners = try? await ids(ofReferences: references) else {
             return references
@@ -215,10 +225,10 @@ extension Coordinator {
     /// has refused it: exactly once, on any thread, and possibly before this method returns. Batches that one thread
     /// submits reach the ledger in their order, but one with a reused id or reference goes there again.
     ///
-    /// After an error the batch may or may not have been taken. Sending it again is safe, because each offset counts
+    /// After an error the batch may or may not have been stored. Sending it again is safe, because each offset counts
     /// once.
     ///
-    /// - Parameter ownTopics: those whose records may be updates of stored payments.
+    /// - Parameter ownTopics: the topics whose records may be updates of stored payments.
     public func submitStream(
         _ group: ProposedGroup, ownTopics: Set<String> = [], deadlineMilliseconds: Int,
         answer: @escaping @Sendable (Result<StreamOutcome, BackendError>) -> Void

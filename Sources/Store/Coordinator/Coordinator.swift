@@ -8,8 +8,15 @@ public import Replica
 package import Security
 import Synchronization
 
-/// A node's way to the ledger: it submits payments, commits changes, and reads. The module `Services` builds the features
-/// on these three.
+/// A node's way to the ledger: it submits payments, commits changes, and reads. The module `Services` builds the
+/// features on these three.
+///
+/// Any node accepts requests, but only the leader orders them. So the coordinator has two parts. `LeaderForwarder`
+/// brings this node's requests to the leader, which may be this node. `Sequencer` applies the committed log to the
+/// state and, on the leader, turns requests into entries. `Coordinator+Submit` describes the way of a payment through
+/// both.
+///
+/// The state and PostgreSQL apply the same committed entries independently, and either may be ahead of the other.
 public final class Coordinator: Sendable {
     public struct Options: Sendable {
         public var node: NodeID
@@ -22,7 +29,7 @@ public final class Coordinator: Sendable {
         package var storage: StateStorage?
         /// Nil without IP databases.
         package var ipLookUp: Intake.IPLookUp?
-        /// Whether the node takes part in the cluster's own training.
+        /// Whether the node takes part in the cluster's own training of models.
         public var trainsModels = true
         /// The smaller of the ledger's two limits: remembered transaction ids and remembered idempotency keys.
         public var idsRemembered: Int
@@ -71,7 +78,7 @@ public final class Coordinator: Sendable {
 
     /// - Parameters:
     ///   - consensus: the replica if nil.
-    ///   - fold: from the newest checkpoint; empty if there is none.
+    ///   - initial: the state of the newest checkpoint; an empty state if there is none.
     ///   - onFailure: called when the node can't continue safely.
     package init(
         replica: Replica, consensus: (any Consensus)? = nil, store: LedgerStore, checkpoints: CheckpointWriter,
@@ -111,6 +118,7 @@ public final class Coordinator: Sendable {
         }
     }
 
+    /// The last committed entry that the state has applied. PostgreSQL has its own `appliedIndex`.
     public var foldedIndex: LogIndex { sequencer.foldedIndex }
 
     /// The log's time if it is ahead of the cluster's clock, because that clock was set back. Nothing expires meanwhile.
@@ -118,7 +126,7 @@ public final class Coordinator: Sendable {
         let time = sequencer.publishedTime.load(ordering: .relaxed)
         return ClusterClock.isFuture(time, at: clock.now) ? time : nil
     }
-    /// The version that all nodes keep to, as far as this one has folded the log.
+    /// The version that all nodes keep to, as far as this one has applied the log.
     public var clusterVersion: ClusterVersion { sequencer.clusterVersion }
     /// False until this node has applied the entry that has founded the cluster.
     public var isFounded: Bool { clusterVersion != .initial }
@@ -130,9 +138,9 @@ public final class Coordinator: Sendable {
 
     /// Whether this node may answer for the cluster. The texts say what it waits for.
     public enum Standing: Equatable, Sendable {
-        /// No member: it takes no requests.
+        /// The node is not a member, and accepts no requests.
         case outsider(String)
-        /// A member that has never held all that the others hold: it answers no reads.
+        /// The node is a member that has never caught up with the others. It answers no reads.
         case newcomer(String)
         case member
     }
@@ -152,7 +160,8 @@ public final class Coordinator: Sendable {
         set { foundDamage.withLock { $0 = newValue } }
     }
 
-    /// Nothing is read from tables that differ, and nothing is made of them.
+    /// Throws if this node's tables differ from the majority's or are being replaced. Nothing may be read or derived
+    /// from such tables.
     package func checkTables() throws(BackendError) {
         if let damage { throw .unavailable(reason: damage, retryAfterSeconds: 30) }
         if store.progress.isPartial {
@@ -160,7 +169,7 @@ public final class Coordinator: Sendable {
         }
     }
 
-    /// An outsider has no leader to send changes to.
+    /// Throws on an outsider, which has no leader to send changes to.
     public func checkWrites() throws(BackendError) {
         if case .outsider(let reason) = standing.withLock({ $0 }) {
             throw .unavailable(reason: reason, retryAfterSeconds: 2)
@@ -178,7 +187,7 @@ public final class Coordinator: Sendable {
         sequencer.start()
     }
 
-    /// Answers all waiting requests, then ends the fold.
+    /// Answers all waiting requests, then stops the sequencer.
     public func stop() {
         forwarder.stop()
         sequencer.stop()

@@ -4,11 +4,12 @@ import Raft
 
 /// The messages between the coordinators of two nodes: a kind, a batch number and the content.
 package enum CoordinatorMessage: Sendable {
-    /// For the leader. `batch` is unique among all batches that the sender has ever sent.
+    /// A proposal for the leader. `batch` is unique among all batches that the sender has ever sent.
     case forward(batch: UInt64, Proposal)
     case reply(batch: UInt64, ProposalReply)
 
-    /// Other numbers belong to `ControlState.kinds`.
+    /// The first byte of a message. The numbers that are missing here belong to `ControlState.kinds`. None may change,
+    /// because the nodes of two releases exchange messages during an upgrade.
     package enum Kind: UInt8 {
         case forwardGroups = 1
         case forwardVerification, committedGroups, refused, forwardLabels
@@ -99,7 +100,7 @@ extension Proposal {
         }
     }
 
-    /// Nil if messages of this kind forward nothing.
+    /// Returns nil if messages of this kind carry no proposal.
     fileprivate init?(_ kind: UInt8, from reader: inout ByteReader) throws(MalformedBytes) {
         switch Kind(rawValue: kind) {
         case .forwardGroups: self = .groups(try reader.readArray())
@@ -123,7 +124,7 @@ extension Proposal {
     }
 }
 
-/// It takes all bytes that are left.
+/// The outcome of a change has no length of its own, so decoding it consumes all bytes that are left.
 extension ProposalOutcome: ByteCodable {
     package func encode(into writer: inout ByteWriter) {
         writer.write(kind)

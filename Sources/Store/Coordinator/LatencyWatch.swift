@@ -2,8 +2,12 @@ import Glibc
 import Synchronization
 
 /// Counts the payments that take longer than they did before a snapshot began.
+///
+/// A snapshot should be sent as fast as payments allow. While none is under way, the watch learns the usual latency.
+/// During a snapshot it counts the payments that exceed it, and `speedup` derives the snapshot's next rate from these
+/// counts.
 package final class LatencyWatch: Sendable {
-    /// Since the node started.
+    /// Both numbers count from the start of the node.
     package struct Counts: Codable, Equatable, Sendable {
         package var payments = 0
         package var slow = 0
@@ -88,8 +92,8 @@ package final class LatencyWatch: Sendable {
         }
     }
 
-    /// To be called regularly during a snapshot. A payment is slow if it exceeds the usual 99th percentile by
-    /// 40 %, or 50 ms if there were too few.
+    /// Returns the counts, and must be called regularly during a snapshot. The first call fixes the latency above which
+    /// a payment is slow.
     package func counts(now: ContinuousClock.Instant = .now) -> Counts {
         state.withLock { state in
             let isWatching = state.watchedUntil.map { now < $0 } ?? false
@@ -101,8 +105,9 @@ package final class LatencyWatch: Sendable {
         }
     }
 
-    /// The next factor for the rate of snapshots, after so many payments at this one. It settles where one payment in
-    /// 100 is slow. A turn often has fewer than 100, so the step follows their share: one slow payment says little.
+    /// Returns the next factor for the rate of snapshots, given the payments that were counted at the current one. One
+    /// round often has fewer than 100 payments, and then one slow payment says little. So the step follows the share of
+    /// slow payments.
     package static func speedup(after speedup: Double, payments: Int, slow: Int) -> Double {
         var step = idleStep
         if payments != 0 {

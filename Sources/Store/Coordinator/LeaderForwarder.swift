@@ -11,6 +11,10 @@ import Synchronization
 ///
 /// Each lane has its own queue. Decisions never wait for large requests, nothing waits for the PostgreSQL lookups of
 /// another lane, and the batches of a stream keep their order.
+///
+/// Until it is answered, a request is either in the queue of its lane or in one batch that is under way. Each sending has
+/// a new batch number, so a late answer to an earlier copy is ignored. Once a copy may have been committed, a deadline
+/// that passes is reported as `deadlineExceeded`, and never as an error that says that nothing was stored.
 package final class LeaderForwarder: Sendable {
     package struct Limits: Sendable {
         package init() {}
@@ -18,15 +22,18 @@ package final class LeaderForwarder: Sendable {
         /// The most records and bytes in one batch. A larger proposal is sent alone.
         package var recordsPerBatch = 4096
         package var bytesPerBatch = 4 << 20
-        /// The same for large requests and streams. A batch becomes one entry, for which decisions wait.
+        /// The most records in a batch of large requests or streams. A batch becomes one entry, for which decisions
+        /// wait.
         package var recordsPerBulkBatch = 1_000
-        /// So many requests with payments leave as a second batch. They would otherwise miss the leader's next entry.
+        /// Once this many requests with payments wait, they leave as a second batch. They would otherwise miss the
+        /// leader's next entry.
         package var requestsForSecondBatch = 8
+        /// The most requests of outcomes with an Idempotency-Key that may be under way at once.
         package var numberedOutcomesUnderWay = 128
         /// The most proposals and bytes that may be queued or under way. Further requests are refused.
         package var proposalsWaiting = 20_000
         package var bytesWaiting = 128 << 20
-        /// An answer that takes longer counts as lost. See `Batch.patience`.
+        /// An answer that takes longer counts as lost. See `Batch.timeoutFactor`.
         package var replyTimeout: Duration = .seconds(2)
     }
 
@@ -63,7 +70,7 @@ package final class LeaderForwarder: Sendable {
     /// Sends the proposal to the leader, and to the next one after an election, until it is committed or its deadline
     /// passes.
     ///
-    /// - Parameter onRepetition: called whenever a copy may have been taken without an answer. It must not block.
+    /// - Parameter onRepetition: called whenever a copy may be committed without an answer. It must not block.
     package func submit(
         _ proposal: Proposal, deadline: ContinuousClock.Instant, onRepetition: (@Sendable () -> Void)? = nil
     ) async throws(BackendError) -> (index: LogIndex, outcome: ProposalOutcome) {
@@ -189,14 +196,15 @@ private struct ForwardedRequest: Sendable {
     let bytes: Int
     let deadline: ContinuousClock.Instant
     let answer: @Sendable (LeaderForwarder.Answer) -> Void
-    /// The request was sent and may have been taken, so its outcome is unknown.
+    /// Whether a copy was sent and may be committed, so that the outcome is unknown. It never becomes false again.
     var mayBeCommitted = false
     var onRepetition: (@Sendable () -> Void)?
     var lastRefusal: ProposalReply.Refusal?
     /// The most requests in a batch that begins with this one. It is halved while their entry is too large.
     var batchLimit = Int.max
+    /// Whether the request has only outcomes of `RecentPayments`, for which the leader needs no look-up.
     var namesRecentPayments = false
-    /// How often it was sent again because the answer was late.
+    /// How often the request was sent again because the answer was late.
     var lateAnswers = 0
 
     var lane: ForwarderQueues.Lane {
@@ -239,13 +247,14 @@ private struct ForwarderQueues: Sendable {
         case `import`
         /// Labels and reviews of alerts.
         case labels
-        /// They may be as many as payments, and analysts must not wait for them.
+        /// Outcomes that may need a look-up. They may be as many as payments, and analysts must not wait for them.
         case outcomes
         /// Outcomes that need no lookup.
         case recentOutcomes
-        /// The same with an Idempotency-Key. Each is a batch of its own, and they meet in the leader's entry.
+        /// Outcomes that need no lookup and have an Idempotency-Key. Each request is a batch of its own, and the leader
+        /// joins them in one entry.
         case numberedOutcomes
-        /// A revocation must not wait for the look-ups of labels.
+        /// All other changes. They have their own lane because a revocation must not wait for the look-ups of labels.
         case changes
 
         init(_ proposal: Proposal) {
@@ -284,10 +293,10 @@ private struct ForwarderQueues: Sendable {
         var leader: NodeID
         var sentAt: ContinuousClock.Instant
 
-        /// A factor for the time that its answer may take.
+        /// The multiple of `Limits.replyTimeout` after which the batch is sent again.
         ///
-        /// Only the answer to the latest copy counts. If a batch costs the leader more than the time-out and is then
-        /// refused, so does each copy, and without more patience the leader would do nothing else.
+        /// Only the answer to the latest copy counts. If the leader needs longer than the timeout to refuse a batch, it
+        /// needs as long for each copy. Without a growing timeout it would do nothing else.
         var timeoutFactor: Int {
             var base = lane == .import ? Self.timeoutFactorOfImports : 1
             if lane == .bulk {
@@ -306,15 +315,17 @@ private struct ForwarderQueues: Sendable {
     var leader: NodeID?
     var term = Term.zero
     var underWay: [UInt64: Batch] = [:]
-    /// The requests that are queued or under way, and their bytes.
+    /// The number of requests that are queued or under way, and their bytes.
     private(set) var count = 0
     private(set) var bytes = 0
     var isStopped = false
-    /// Of batches, so far.
+    /// The number of batches that have been refused. `sendDueBatches` stops when it changes.
     var refusals = 0
     private var lanes = [Deque<ForwardedRequest>](repeating: [], count: Lane.allCases.count)
-    /// No request ends earlier. Spares most ticks a look at every request, on the thread that consensus runs on.
+    /// No request has an earlier deadline. This spares most ticks, which run on the thread of consensus, a look at
+    /// every request.
     private var earliestDeadline: ContinuousClock.Instant?
+    /// The numbers start at random, so that an answer to a batch from before a restart matches no new batch.
     private var lastBatch = UInt64.random(in: 1...(UInt64.max / 2))
 
     private subscript(lane: Lane) -> Deque<ForwardedRequest> {
@@ -390,7 +401,8 @@ private struct ForwarderQueues: Sendable {
         return requests
     }
 
-    /// Puts the matching batches back at the head of the queue. They had no answer, so they may have been taken.
+    /// Puts the matching batches back at the head of their queues, in their order. They had no answer, so they may be
+    /// committed.
     mutating func requeue(asLate: Bool = false, where matches: (Batch) -> Bool) {
         for id in underWay.keys.sorted(by: >) where matches(underWay[id]!) {
             let batch = underWay.removeValue(forKey: id)!
@@ -412,7 +424,7 @@ private struct ForwarderQueues: Sendable {
             case .leadershipLost:
                 putBack(request, mayBeCommitted: true)
             case .overloaded where request.mayBeCommitted:
-                // An earlier copy may still be committed, so the request must not be reported as not taken.
+                // An earlier copy may still be committed, so the request must not be reported as refused.
                 putBack(request, mayBeCommitted: true)
             case .tooLarge where batch.requests.count > 1:
                 request.batchLimit = batch.requests.count / 2
@@ -464,7 +476,7 @@ extension Proposal {
         }
     }
 
-    /// What to say if an entry can't hold it.
+    /// The error for a proposal that does not fit an entry.
     fileprivate var excess: InvalidField {
         let tooLarge = "are too large for one entry of the log, together with the reasons for their decisions"
         return switch self {

@@ -2,9 +2,15 @@ package import Raft
 import Synchronization
 
 /// Decides how far this node's log may be compacted.
+///
+/// This node needs the log after its state, its checkpoint and its PostgreSQL to recover from a crash, so that part is
+/// never dropped. Other members, snapshots and backups need it only to avoid starting again. The log is kept for them
+/// until it grows too large: see `LogPressure`.
 package final class LogRetention: Sendable {
     private struct Content {
+        /// Every member has the log up to this index. It never falls.
         var compactionFloor = LogIndex.zero
+        /// The highest index that `compactable` has returned. It never falls, and no new hold may begin before it.
         var compacted = LogIndex.zero
         /// The indexes after which the log is held, by the holds' numbers.
         var holds: [UInt64: LogIndex] = [:]
@@ -20,7 +26,7 @@ package final class LogRetention: Sendable {
         content.withLock { $0.compactionFloor = max($0.compactionFloor, index) }
     }
 
-    /// Nil if the log may already have been compacted beyond the index.
+    /// Keeps the log after the index. Returns nil if the log may already have been compacted beyond it.
     package func hold(after index: LogIndex) -> LogHold? {
         let number = content.withLock { content -> UInt64? in
             guard content.compacted <= index else { return nil }
@@ -32,15 +38,15 @@ package final class LogRetention: Sendable {
         return LogHold(after: index) { [self] in content.withLock { $0.holds[number] = nil } }
     }
 
-    /// The index through which the log may be dropped: it is folded, PostgreSQL has flushed it, and a checkpoint covers
-    /// it. Unless the pressure is too high, the log is also kept for other members, for snapshots, and after what is
-    /// `shipped` to the backup. Nil if nothing more may be dropped.
+    /// Returns the index through which the log may be dropped: the state has applied it, PostgreSQL has flushed it, and
+    /// a checkpoint covers it. Unless the pressure is too high, the log is also kept for other members, for snapshots,
+    /// and after what is `shipped` to the backup. Returns nil if nothing more may be dropped.
     package func compactable(
         stateIndex: LogIndex, checkpoint: LogIndex, flushed: LogIndex, shipped: LogIndex? = nil,
         pressure: LogPressure = .none
     ) -> LogIndex? {
         content.withLock { content in
-            // The fold may lag behind both after it has skipped a snapshot that was installed.
+            // The state may lag behind both after it has skipped a snapshot that was installed.
             var through = min(stateIndex, min(checkpoint, flushed))
             if pressure == .none { through = min(through, content.compactionFloor) }
             if pressure != .extreme {

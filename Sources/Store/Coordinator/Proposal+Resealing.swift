@@ -1,7 +1,7 @@
 import Ledger
 
 extension Proposal {
-    /// With its encrypted values under the active key.
+    /// Returns the proposal with its encrypted values under the active key.
     func resealed(by resealer: Resealer) -> Proposal {
         switch self {
         case .groups(let groups): return .groups(groups.map(resealer.group))

@@ -5,12 +5,13 @@ package import Raft
 
 /// A change that the leader is asked to append to the log.
 package enum Proposal: Sendable {
+    /// Payments, with one group for each request or batch of a stream.
     case groups([ProposedGroup])
-    /// At least one.
+    /// At least one label.
     case labels([ProposedLabel])
-    /// At least one.
+    /// At least one review.
     case reviews([ProposedReview])
-    /// At least one.
+    /// At least one outcome.
     case outcomes([OutcomeReport])
     /// A batch of an import.
     case `import`(ProposedImport)
@@ -21,7 +22,7 @@ package enum Proposal: Sendable {
     case verification(id: UInt64)
     /// Changes nothing. With a number it keeps the answer to a request whose effect is outside the log.
     case answer
-    /// Takes effect once, however often it is sent. Not for payments, which have ids.
+    /// A proposal that takes effect once, however often it is sent. Payments need no number, because they have ids.
     indirect case numbered(RequestNumber, Proposal)
 }
 
@@ -39,10 +40,10 @@ package enum ProposalOutcome: Sendable, Equatable {
     case change(EncodedOutcome)
     /// The answer to a verification or audit records.
     case nothing
-    /// The proposal's number has come before.
+    /// The first answer to a proposal whose number has come before.
     case repeated(Answer)
 
-    /// Such a request uses up no Idempotency-Key.
+    /// Whether the whole request was refused. Such a request does not use up its Idempotency-Key.
     package var isRefusal: Bool {
         switch self {
         case .labels(let outcomes): outcomes.allSatisfy { $0 == .unknownTransaction }
@@ -57,25 +58,25 @@ package enum ProposalOutcome: Sendable, Equatable {
 }
 
 package enum ProposalReply: Sendable {
-    /// Committed at or below the index.
+    /// The proposal is committed at or below the index.
     case committed(LogIndex, ProposalOutcome)
     case refused(Refusal)
 
+    /// Why a proposal was not committed. After every refusal but `leadershipLost`, this copy of it has had no effect.
     package enum Refusal: UInt8, Sendable, ByteCodable {
-        /// This node does not lead. Nothing was taken.
+        /// This node does not lead.
         case notLeader = 1
-        /// The leader lost the leadership while the proposal was under way, so it may or may not have been taken.
+        /// The leader lost the leadership while the proposal was under way, so it may or may not be committed.
         case leadershipLost
-        /// The leader's queue is full. Nothing was taken.
+        /// The leader's queue or its log is full.
         case overloaded
-        /// The leader's PostgreSQL is away, so the leader can't check for a repetition or find the payment. Nothing was
-        /// taken.
+        /// The leader's PostgreSQL is away, so the leader can't check for a repetition or find the payment.
         case lookUpUnavailable
-        /// The leader can't decrypt a body, because the nodes' sealing keys differ. Nothing was taken.
+        /// The leader can't decrypt a body, because the nodes' sealing keys differ.
         case unreadable
-        /// The request's number belongs to another content. Nothing was taken.
+        /// The request's number was used for other content.
         case keyReused
-        /// An entry can't hold its payments with their bodies and reasons. Nothing was taken.
+        /// An entry can't hold the proposal's payments with their bodies and reasons.
         case tooLarge
     }
 }
@@ -143,8 +144,9 @@ extension Proposal {
         }
     }
 
-    /// Marks all ids as possibly known, so that the leader looks them up, and what may have failed its condition by
-    /// its own effect. Streams and numbered proposals don't need this: their offsets and numbers prevent repetitions.
+    /// Returns the proposal as it must be sent again if its first copy may be committed. Its ids are marked as possibly
+    /// known, so that the leader looks them up. Its precondition is marked too, because the first copy may have made it
+    /// false. Streams and numbered proposals need no mark: their offsets and numbers prevent repetitions.
     package func markedAsRepetition() -> Proposal {
         switch self {
         case .groups(var groups):
@@ -159,7 +161,7 @@ extension Proposal {
     var isPayments: Bool { if case .groups = self { true } else { false } }
     var isOutcomes: Bool { if case .outcomes = self { true } else { false } }
 
-    /// Nil unless it has only outcomes or only labels.
+    /// The proposal's outcomes or labels; nil for any other kind of proposal.
     var reports: [ProposedReport.Content]? {
         switch self {
         case .outcomes(let reports): reports.map { .outcome($0) }
@@ -168,20 +170,20 @@ extension Proposal {
         }
     }
 
-    /// What it brings into an entry of payments.
+    /// The groups that the proposal adds to an entry of payments.
     var groups: [ProposedGroup] {
         if case .groups(let groups) = self { return groups }
         guard let reports else { return [] }
         return [ProposedGroup(reports: reports)]
     }
 
-    /// Whether it has only payments for which customers wait.
+    /// Whether the proposal has only payments for which customers wait.
     var isDecisions: Bool {
         guard case .groups(let groups) = self else { return false }
         return groups.allSatisfy { $0.stream == nil && 1...Command.paymentsOfLiveRequest ~= $0.records.count }
     }
 
-    /// Whether its sender can make rows faster than PostgreSQL takes them.
+    /// Whether the proposal's sender can produce rows faster than PostgreSQL stores them.
     var isBulk: Bool {
         switch self {
         case .groups: !isDecisions
@@ -199,7 +201,7 @@ extension Proposal {
         }
     }
 
-    /// Merges joinable proposals in their order, or payments and the reports that ride with them.
+    /// Merges joinable proposals in their order, or payments with the outcomes and labels that share their entry.
     static func joined(_ proposals: [Proposal]) -> Proposal {
         guard proposals.count > 1 else { return proposals[0] }
         if proposals.contains(where: \.isPayments) { return .groups(proposals.flatMap(\.groups)) }
@@ -218,8 +220,8 @@ extension Proposal {
 }
 
 extension ProposalOutcome {
-    /// The answer to `proposal` within the answer to a merged proposal. Moves `start` past it. Nil if the rest is too short
-    /// or of another kind.
+    /// Returns the answer to `proposal` within the answer to a merged proposal, and moves `start` past it. Returns nil
+    /// if the rest is too short or of another kind.
     func part(for proposal: Proposal, from start: inout Int) -> ProposalOutcome? {
         func split<Part>(_ all: [Part], _ count: Int, _ make: ([Part]) -> Self) -> Self? {
             let range = start..<start + count
@@ -238,7 +240,7 @@ extension ProposalOutcome {
         }
     }
 
-    /// The answer to outcomes or labels that have been a group of their own.
+    /// Returns the answer to outcomes or labels that were a group in an entry of payments.
     private func answers(to proposal: Proposal) -> ProposalOutcome? {
         guard case .groups(let own) = self, case .reported(let answers)? = own.first else { return nil }
         var results: [ReportResult] = []

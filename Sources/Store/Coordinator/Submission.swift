@@ -18,7 +18,8 @@ public struct SubmittedTransaction: Sendable, Equatable {
     public package(set) var warnings: [InvalidField] = []
     /// What an import says became of a payment that has no outcome.
     public package(set) var importedCourse = Course.wentThrough
-    /// It comes from a team's own topic, where every change of a row repeats the row: see `Resending`.
+    /// Whether the transaction comes from a team's own topic, where every change of a row repeats the row: see
+    /// `Resending`.
     public package(set) var mayBeUpdate = false
 
     public init(
@@ -31,15 +32,15 @@ public struct SubmittedTransaction: Sendable, Equatable {
     }
 }
 
-/// The transactions of one client request. Either all of them are taken or none.
+/// The transactions of one client request. Either all of them are stored or none.
 public struct Submission: Sendable, Equatable {
     /// The subject of the client's token. Idempotency keys belong to their subject.
     public let subject: String
     /// 1...255 visible ASCII characters.
     public let idempotencyKey: String?
-    /// At least one.
+    /// There is at least one transaction.
     public package(set) var transactions: [SubmittedTransaction]
-    /// The client wants decisions, including those of duplicates.
+    /// Whether the client wants decisions, including those of duplicates.
     public let wantsDecisions: Bool
     /// The time limit of the request; elections count.
     public let deadlineMilliseconds: Int
@@ -72,7 +73,8 @@ public struct Submission: Sendable, Equatable {
         }
     }
 
-    /// The same with transactions as they were sent, which is how version 0.1 stored them. Nil: none differs.
+    /// Returns the submission with the selected transactions as they were sent, or nil if none of them differs. Stored
+    /// payments may have texts that are not normalised, and only this form has their fingerprints.
     func asSent(where isSelected: (SubmittedTransaction) -> Bool = { _ in true }) -> Submission? {
         var isOther = false
         let transactions = transactions.map { submitted in
@@ -93,7 +95,7 @@ public struct SubmissionReceipt: Sendable, Equatable {
     /// The result for one transaction.
     public struct Item: Sendable, Equatable {
         public let id: TransactionID
-        /// The transaction had been taken before. This request has at most added its outcome.
+        /// Whether the transaction was stored before. This request has then at most added its outcome.
         public let isDuplicate: Bool
         /// May be nil unless the client wants decisions.
         public let decision: ScoredDecision?
@@ -118,26 +120,26 @@ public struct SubmissionReceipt: Sendable, Equatable {
 
 /// Why a request failed.
 public enum BackendError: Error, Sendable, Equatable {
-    /// There is no leader or quorum, PostgreSQL is away, or the node is stopping. Nothing of the request was taken.
+    /// There is no leader or quorum, PostgreSQL is away, or the node is stopping. The request has had no effect.
     case unavailable(reason: String, retryAfterSeconds: Int)
-    /// A queue of the node is full. Nothing of the request was taken.
+    /// A queue of the node is full. The request has had no effect.
     case overloaded(reason: String, retryAfterSeconds: Int)
-    /// The deadline passed before the outcome was known, so the request may or may not have been taken. Repeating it
+    /// The deadline passed before the outcome was known, so the request may or may not have taken effect. Repeating it
     /// with the same idempotency key or transaction ids is safe.
     case deadlineExceeded
     /// The subject has used the idempotency key for a request with other content.
     case idempotencyKeyReused
-    /// These transaction ids belong to other payments. Nothing of the request was taken.
+    /// These transaction ids belong to other payments. The request has had no effect.
     case transactionIDReused([TransactionID])
-    /// The same for these references.
+    /// These references belong to other payments. The request has had no effect.
     case referenceReused([String])
     /// The request is invalid in these fields.
     case invalid([InvalidField])
     /// The requested thing does not exist, such as "model 0123456789abcdef". Nothing was changed.
     case notFound(what: String)
-    /// The rules are not valid. At least one fault.
+    /// The rules are not valid. There is at least one fault.
     case invalidRules([InputFault])
-    /// The current state of the cluster does not allow the request. Nothing of it was taken. The text gives the details
+    /// The current state of the cluster does not allow the request, which has had no effect. The text gives the details
     /// without a full stop: "node 4 lacks 3012 entries".
     case conflict(code: ConflictCode, detail: String)
     /// An internal error. The text is for the node's log, never for clients.

@@ -93,7 +93,7 @@ import Testing
         .refused(.tooManyStreams(limit: 3)),
     ]
 
-    /// The numbers of version 0.2, whose nodes may be at the other end.
+    /// During a rolling upgrade, a node of the last release may be at the other end.
     @Test func `messages of released kinds keep their numbers`() {
         let released: [(any Change.Type, [UInt8])] = [
             (RegistryChange.self, [6, 8]), (StreamChange.self, [10, 11]), (ChangeList<DeliveryChange>.self, [14, 15]),

@@ -47,7 +47,7 @@ private final class Leader: Sendable {
         ])
     }
 
-    /// One offset of a stream, which the client's ids of the record make a possible repetition every other time.
+    /// A batch with one offset of a stream. Every second one is marked as a possible repetition.
     private func streamBatch(_ offset: Int) -> Proposal {
         let partition = StreamPartition(topic: "payments", number: 0)
         let position = Int64(offset)

@@ -44,7 +44,7 @@ import Testing
         #expect(compactable(pressure: pressure(10)) == nil)
         // Members that are away will need a snapshot.
         #expect(compactable(pressure: pressure(50)) == 40)
-        // And who receives one too slowly starts again.
+        // A member that receives its snapshot too slowly starts again.
         #expect(compactable(pressure: pressure(51)) == 100)
         withExtendedLifetime(hold) {}
     }

@@ -4,7 +4,7 @@ import Raft
 import Synchronization
 import Testing
 
-/// Stretches of streams on their way through the sequencer.
+/// Batches of streams on their way through the sequencer.
 @Suite(.timeLimit(.minutes(5))) struct SequencerStreamTests {
     private let desk = Desk()
     private let answers = Answers()
@@ -31,7 +31,7 @@ import Testing
         return try await sequencer.read { state, _ in state.streams[partition]?.nextOffset }
     }
 
-    /// Everything that was asked before has been looked at.
+    /// Returns when the sequencer has handled all earlier inputs.
     private func pass(_ sequencer: Sequencer) async {
         _ = try? await sequencer.committedFold()
     }
@@ -79,7 +79,7 @@ import Testing
         lead(sequencer, term: 1)
         sequencer.submit(.groups([streamBatch(0...1)]), reply: answers.reply(1))
         try await desk.wait { $0.log.count == 2 }
-        // Told only when what it says is committed: by then both have been looked at.
+        // The refusal is given only when the entry that it depends on is committed.
         sequencer.submit(.groups([streamBatch(0...1)]), reply: answers.reply(2))
         for _ in 0..<2 { await pass(sequencer) }
         #expect(answers[2] == nil)

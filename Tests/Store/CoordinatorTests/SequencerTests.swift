@@ -264,7 +264,8 @@ import struct Security.SealingKey
         sequencer.stop()
     }
 
-    /// The log of a leader that took five transactions, the third entry a membership, and its fold at entry 4.
+    /// Returns the log of a leader that stored five transactions, whose third entry is a membership, and its state at
+    /// entry 4.
     private func logOfLeader() async throws -> (log: [LogEntry], snapshot: CommittedFold) {
         let leader = Desk()
         let sequencer = leader.sequencer()
@@ -317,12 +318,12 @@ import struct Security.SealingKey
                 }
                 try await sequencer.install(snapshot)
                 #expect(sequencer.foldedIndex == LogIndex(4))
-                // Once more, and an older one: no news.
+                // A snapshot that is not newer than the state changes nothing.
                 try await sequencer.install(snapshot)
             }
             sequencer.committed(through: LogIndex(8))
             digests.append(try await digest(at: 8, sequencer))
-            // No news, either; and once it is answered, the checkpoint has been asked for.
+            // An older snapshot changes nothing either. When the call returns, the checkpoint has been requested.
             try await sequencer.install(snapshot)
             #expect(sequencer.foldedIndex == LogIndex(8))
             let checkpoint = try #require(try await desk.checkpoints.newest())

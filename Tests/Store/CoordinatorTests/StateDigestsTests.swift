@@ -11,7 +11,7 @@ struct StateDigestsTests {
     )
     func last() async throws {
         let digests = StateDigests()
-        // As large as a node's memories, so that one takes longer than the next one needs to come.
+        // The state is as large as a node's, so that the next verification comes before a digest is finished.
         var state = LedgerState(configuration: LedgerConfiguration())
         for index in 1...100 {
             state.advance(to: LogIndex(UInt64(index)))
@@ -19,7 +19,7 @@ struct StateDigestsTests {
         }
         try await eventually { digests.digest(at: LogIndex(100)) != nil }
         #expect(digests.digest(at: LogIndex(100)) == state.digest())
-        // Those between were passed over, and nothing still runs.
+        // The verifications in between were skipped, and a later one is still computed.
         digests.compute(state, at: LogIndex(101))
         try await eventually { digests.digest(at: LogIndex(101)) != nil }
     }

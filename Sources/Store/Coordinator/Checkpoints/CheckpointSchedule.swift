@@ -1,6 +1,6 @@
 package import Raft
 
-/// Decides when the next checkpoint of the fold is due: after a given number of log bytes, but at least as many as the
+/// Decides when the next checkpoint of the state is due: after a given number of log bytes, but at least as many as the
 /// newest checkpoint has, so that writing checkpoints never costs more than writing the log.
 package struct CheckpointSchedule {
     private let bytesBetween: Int
@@ -17,8 +17,8 @@ package struct CheckpointSchedule {
 
     func isFull(newestBytes: Int) -> Bool { bytes >= max(bytesBetween, newestBytes) }
 
-    /// Whether a checkpoint is due at this index. An urgent one is due as soon as the index has changed. After true,
-    /// the checkpoint counts as written.
+    /// Whether a checkpoint is due at this index. An urgent one is due as soon as the index has changed. Once this has
+    /// returned true, the checkpoint counts as written.
     ///
     /// - Parameter newestBytes: the size of the newest checkpoint; zero before the first one.
     package mutating func isDue(at index: LogIndex, newestBytes: Int, isUrgent: Bool) -> Bool {

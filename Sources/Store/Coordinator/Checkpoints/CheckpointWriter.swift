@@ -8,9 +8,13 @@ package import Logging
 package import Raft
 import Synchronization
 
-/// Writes the fold's records and checkpoints on its own thread, and keeps track of the newest durable checkpoint.
+/// Writes the state's records and checkpoints on its own thread, and keeps track of the newest durable checkpoint.
+///
+/// The sequencer must not wait for the disk, so it hands over a copy of what is to be written and goes on. All work
+/// runs on one serial queue. The indexes of the checkpoints only rise: a checkpoint that is not newer than the newest
+/// one is dropped. An older checkpoint is removed only after its successor is durable.
 package final class CheckpointWriter: Sendable {
-    /// Two, so that one damaged checkpoint leaves another. The log is kept from the older one on.
+    /// Two checkpoints are kept, so that one remains if the other is damaged. The log is kept from the older one on.
     private static let kept = 2
     /// The pause after a failed write. Without it the sequencer would try again at once, since the thread is idle.
     private static let retryDelaySeconds: UInt32 = 1
@@ -23,9 +27,10 @@ package final class CheckpointWriter: Sendable {
     private let content: Mutex<Content>
 
     private struct Content {
-        /// The indexes of the checkpoints on disk that are known to be whole, oldest first. The start of the log may
-        /// take the place of one, because the log reaches back to a checkpoint that was whole.
+        /// The indexes of the checkpoints on disk that are known to be whole, oldest first. The array is never empty.
+        /// The start of the log may replace the older one, because the log reaches back to a checkpoint that was whole.
         var indexes: [LogIndex]
+        /// The number of jobs that are queued or running.
         var pending = 0
         /// The size of the newest checkpoint.
         var bytes = 0
@@ -59,12 +64,12 @@ package final class CheckpointWriter: Sendable {
     /// Why the last write has failed; nil if it has succeeded.
     package var failure: (error: any Error, at: ContinuousClock.Instant)? { content.withLock { $0.failure } }
 
-    /// To be called only while idle, because each checkpoint holds a copy of the state.
+    /// Writes a checkpoint in the background. Call it only while the writer is idle, because each checkpoint holds a
+    /// copy of the state.
     ///
-    /// After a failed write the older checkpoint remains, so the log is kept and a
-    /// restart folds more of it.
+    /// After a failed write the older checkpoint remains, so the log is kept and a restart applies more of it.
     package func write(_ committed: CommittedFold) {
-        // Released once it is encoded: while it is held, the ledger copies every profile that it changes.
+        // The copy is released once it is encoded. While it is held, the ledger copies every profile that it changes.
         let held = Monitor<CommittedFold?>(committed)
         inBackground("checkpoint failed") { [self] in
             if let checkpoint = try held.withLock({ try prepare($0.take()!) }) { try writeNow(checkpoint) }
@@ -86,7 +91,8 @@ package final class CheckpointWriter: Sendable {
     /// Nil unless changed records wait in memory because their write has failed.
     package var stateProblem: String? { content.withLock { $0.stateProblem } }
 
-    /// Nil if the newest checkpoint on disk is at least as new.
+    /// Saves the state's records and encodes its checkpoint. Returns nil if the newest checkpoint on disk is at least
+    /// as new.
     private func prepare(_ committed: consuming CommittedFold) throws -> LedgerCheckpoint? {
         guard committed.index > newestIndex else { return nil }
         return try LedgerCheckpoint(
@@ -146,8 +152,9 @@ package final class CheckpointWriter: Sendable {
     /// The newest checkpoint on disk that is whole.
     package func newest() async throws -> LedgerCheckpoint? { try await newest(openedIn: nil)?.checkpoint }
 
-    /// From version 0.4 on also its state, with a working copy of the records that outlives the checkpoint. Nil also if
-    /// those are damaged.
+    /// Returns the newest whole checkpoint, and opens its state with a working copy of the records that outlives the
+    /// checkpoint. The state is nil without a storage, or if the checkpoint has no separate records. The whole result
+    /// is nil if the records are damaged.
     package func newest(
         openedIn storage: StateStorage?
     ) async throws -> (checkpoint: LedgerCheckpoint, state: LedgerState?)? {
@@ -178,7 +185,7 @@ package final class CheckpointWriter: Sendable {
         }
     }
 
-    /// False if the newest checkpoint on disk is at least as new.
+    /// Returns false, and writes nothing, if the newest checkpoint on disk is at least as new.
     @discardableResult
     private func writeNow(_ checkpoint: LedgerCheckpoint) throws -> Bool {
         let index = checkpoint.index

@@ -2,7 +2,7 @@ import Basics
 package import Ledger
 package import Raft
 
-/// The fold up to one committed entry, without uncommitted changes.
+/// The state at one committed entry, without the leader's uncommitted changes.
 package struct CommittedFold: Sendable {
     /// The state after the entry.
     package var state: LedgerState

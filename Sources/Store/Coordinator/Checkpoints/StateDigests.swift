@@ -6,14 +6,17 @@ package import Raft
 package import Security
 import Synchronization
 
-/// Computes digests of the fold at verification entries on a background thread, and keeps the newest. Of those that come
-/// while another is being computed, the last one counts: a node that starts again passes many that nobody waits for.
+/// Computes digests of the state at verification entries on a background thread, and keeps the newest ones.
+///
+/// If several verifications arrive while a digest is being computed, only the last of them is computed next. A node
+/// that restarts applies many verifications for which nobody waits, and each would hold a copy of the state.
 package final class StateDigests: Sendable {
+    /// The number of digests that are kept, so that one can still be fetched after later verifications.
     private static let kept = 16
 
     private struct Content {
         var digests: [LogIndex: (digest: SHA256Digest, audit: AuditChain)] = [:]
-        /// Holds a whole state in memory, as the running one does.
+        /// The verification that is computed next. It holds a whole state in memory, as the running one does.
         var next: (state: LedgerState, index: LogIndex)?
         var isRunning = false
     }
@@ -27,7 +30,8 @@ package final class StateDigests: Sendable {
     /// Whether a digest is being computed.
     var isRunning: Bool { content.withLock { $0.isRunning } }
 
-    /// - Parameter usesThreads: false in a simulation. While another thread has a state, changes of it take more of the cache.
+    /// - Parameter usesThreads: false in a simulation, which must be repeatable. While another thread holds a copy of
+    ///   the state, changes of the state need more of the cache.
     package func compute(_ state: LedgerState, at index: LogIndex, usesThreads: Bool = true) {
         let isIdle = content.withLock { content in
             content.next = (state, index)
@@ -53,9 +57,9 @@ package final class StateDigests: Sendable {
         return true
     }
 
-    /// Nil: not computed yet, or not at all.
+    /// Returns nil if the digest is not computed yet, was skipped, or is no longer kept.
     package func digest(at index: LogIndex) -> SHA256Digest? { content.withLock { $0.digests[index]?.digest } }
 
-    /// The end of the audit log at that index; nil likewise.
+    /// The end of the audit log at that index. It is nil whenever the digest is.
     func audit(at index: LogIndex) -> AuditChain? { content.withLock { $0.digests[index]?.audit } }
 }

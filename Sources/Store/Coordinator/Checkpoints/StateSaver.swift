@@ -5,9 +5,13 @@ import Raft
 
 /// Hands the state's changed records and its checkpoints to their writer, one at a time.
 ///
-/// Only committed changes may reach the store, so records are sealed between two of the leader's entries. While the
-/// cache is full and the write before has not ended, the sequencer neither proposes nor applies entries. All nodes
-/// write at the same entry, so a write gives way to decisions until that comes near or somebody waits for it.
+/// Changed records collect in a cache. To write them, the state seals them, which freezes them and starts a new layer
+/// for later changes. Only committed changes may reach the store, so records are sealed only while the leader has no
+/// pending entry. While the cache is full and the previous write has not ended, the sequencer neither proposes nor
+/// applies entries.
+///
+/// All nodes write at the same entry, so a write at full speed would slow down all of them at once. It therefore gives
+/// way to decisions until the new layer is half full or somebody waits for the write.
 struct StateSaver {
     private let writer: any Checkpoints
     private let share: BackgroundShare
@@ -22,19 +26,19 @@ struct StateSaver {
         schedule = CheckpointSchedule(last: index, bytesBetween: limits.bytesPerCheckpoint)
     }
 
-    /// The newest checkpoint is at this index.
+    /// Starts the schedule anew, with the newest checkpoint at this index.
     mutating func restart(after index: LogIndex) {
         schedule = CheckpointSchedule(last: index, bytesBetween: limits.bytesPerCheckpoint)
     }
 
-    /// A checkpoint is due as soon as the state is beyond the newest one.
+    /// Makes a checkpoint due as soon as the state is beyond the newest one.
     mutating func requestCheckpoint(after newest: LogIndex) {
         restart(after: newest)
         isCheckpointWanted = true
     }
 
-    /// Starts a write of records if one is due. True if a checkpoint is due instead, which the caller must `write` now.
-    /// What is due while the writer is busy remains due.
+    /// Starts a write of records if one is due. Returns true if a checkpoint is due instead, which the caller must
+    /// `write` now. Whatever is due while the writer is busy remains due.
     mutating func advance(_ state: inout LedgerState, isUrgent: Bool) -> Bool {
         let isIdle = writer.isIdle
         state.records.settle()
@@ -79,7 +83,8 @@ struct StateSaver {
         isCheckpointWanted || state.records.pendingWrite != nil || state.records.isFull
     }
 
-    /// `advance` hands the write over once the writer is idle.
+    /// Seals the changed records unless an entry or a write is pending. `advance` hands the write over once the writer
+    /// is idle.
     private func sealIfPossible(_ state: inout LedgerState) {
         guard state.pendingCount == 0, state.records.pendingWrite == nil else { return }
         state.records.seal(share: share)

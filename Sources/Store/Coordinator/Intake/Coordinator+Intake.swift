@@ -12,7 +12,7 @@ extension Coordinator {
     /// How often a request checks whether the cluster has been founded.
     private static let foundingPollInterval = Duration.milliseconds(20)
 
-    /// As far as this node has folded the log.
+    /// The intake with the placeholders and declared fields in force, as far as this node has applied the log.
     public var intake: Intake {
         let lookUp = options.ipLookUp
         return known {
@@ -24,7 +24,8 @@ extension Coordinator {
     public func prepare(_ payments: inout [SubmittedTransaction], for purpose: IntakePurpose) async throws(BackendError)
     {
         if purpose != .live { try await folded(.linearizable, deadline: requestDeadline) }
-        // Other payments do not wait for the fold, which on a new node takes as long as its snapshot.
+        // Only a payment with a standard placeholder depends on the founding. Other payments do not wait for the state,
+        // which on a new node takes as long as its snapshot.
         if !isFounded, payments.contains(where: \.hasStandardPlaceholder) { try await waitForFounding() }
         let intake = intake
         for index in payments.indices {
@@ -33,7 +34,7 @@ extension Coordinator {
         }
     }
 
-    /// What the `Intake` has to say of an outcome's fields.
+    /// The warnings of the `Intake` about an outcome's fields.
     public func warnings(about report: OutcomeReport) -> [InvalidField] {
         guard !report.fields.isEmpty else { return [] }
         var details = SubmittedTransaction(detailsOf: report)
@@ -41,7 +42,7 @@ extension Coordinator {
         return details.warnings
     }
 
-    /// As `prepare`, for what an outcome adds to its payment.
+    /// Passes the details that an outcome adds to its payment through the `Intake`, and counts what it finds.
     package func prepared(_ report: OutcomeReport) -> OutcomeReport {
         guard report.hasDetails else { return report }
         var details = SubmittedTransaction(detailsOf: report)
@@ -52,7 +53,7 @@ extension Coordinator {
             providerReference: details.transaction.providerReference, fields: details.transaction.fields)
     }
 
-    /// A new cluster gets its placeholders with its first entry.
+    /// Waits for the first entry of a new cluster, which brings its placeholders.
     private func waitForFounding() async throws(BackendError) {
         let deadline = requestDeadline
         while try await currentVersion() == .initial {

@@ -42,7 +42,7 @@ public struct Intake: Sendable {
         return removed
     }
 
-    /// Returns whether it has added a field. One that the payment has already stays.
+    /// Returns whether it has added a field. A field that the payment already has is not replaced.
     private func addIPFacts(to submitted: inout SubmittedTransaction) -> Bool {
         guard let lookUp, let address = submitted.transaction.ip else { return false }
         let facts = lookUp(address)
@@ -63,7 +63,7 @@ public struct Intake: Sendable {
 }
 
 extension SubmittedTransaction {
-    /// What its fingerprint covers.
+    /// The transaction as it came to the `Intake`. The fingerprint covers this form.
     public var original: Transaction { beforeIntake ?? transaction }
 
     public func sealed(as id: TransactionID, _ sealer: Sealer, _ blindIndex: BlindIndex)

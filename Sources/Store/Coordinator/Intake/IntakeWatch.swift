@@ -8,7 +8,7 @@ import Synchronization
 /// If one device or one private IP address has most of the payments, the application probably sends a constant or its
 /// proxy's address. A ring holds hashes of both for the latest payments. It holds no text, so its findings name none.
 public final class IntakeWatch: Sendable {
-    /// By the name of the field.
+    /// Both dictionaries are keyed by the name of the field.
     package struct Counts: Sendable, Equatable {
         package var placeholders: [String: Int] = [:]
         package var mistyped: [String: Int] = [:]
@@ -25,6 +25,7 @@ public final class IntakeWatch: Sendable {
         var counts = Counts()
     }
 
+    /// The number of latest payments that are compared.
     private static let ringSize = 500
     /// Fewer payments may well be one customer's.
     private static let minimumPayments = 50

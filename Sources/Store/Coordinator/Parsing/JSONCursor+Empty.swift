@@ -1,7 +1,8 @@
 import Basics
 
 extension JSONCursor {
-    /// Moves past `[]` or `{}`, which PHP and Lua write for nothing. Stays where it is before any other value.
+    /// Moves past `[]` or `{}`, which PHP and Lua write for an absent value, and returns true. Before any other value
+    /// the cursor does not move.
     mutating func skipEmptyCollection() -> Bool {
         var ahead = self
         let isArray = ahead.take(UInt8(ascii: "["))

@@ -4,7 +4,7 @@ package enum JSONEncoding {
     /// A byte-order mark of UTF-16 begins with 0xFE or 0xFF. Neither byte occurs in UTF-8.
     private static let lowestByteOfMark: UInt8 = 0xFE
 
-    /// Gives the document in UTF-8: some senders write UTF-16.
+    /// Passes the document to `body` in UTF-8, because some senders write UTF-16.
     package static func withUTF8<Value, Failure: Error>(
         _ document: UnsafeRawBufferPointer, _ body: (UnsafeRawBufferPointer) throws(Failure) -> Value
     ) throws(Failure) -> Value {

@@ -2,7 +2,8 @@ import Basics
 import Detection
 import Ledger
 
-/// Reads the object `fields` of a transaction. `null`, `[]` and `{}` equal absence, and texts are taken in their normal form.
+/// Reads the object `fields` of a transaction. `null`, `[]` and `{}` equal absence, and texts are converted to their
+/// normal form.
 struct OwnFieldsScan {
     /// Room for this many fields is reserved at once, so that the array seldom grows.
     private static let expectedCount = 16
@@ -12,10 +13,10 @@ struct OwnFieldsScan {
     private var found: [OwnFields.Field] = []
     private(set) var faults: [InvalidField] = []
 
-    /// Only without faults.
+    /// The fields that were read. They are complete only if there are no faults.
     var fields: OwnFields { found.isEmpty ? OwnFields() : OwnFields(found) }
 
-    /// The cursor is after the opening brace.
+    /// Reads the object's members. The cursor must be just after the opening brace.
     mutating func run(_ cursor: inout JSONCursor) throws(JSONSyntaxError) {
         cursor.skipSpace()
         if cursor.take(UInt8(ascii: "}")) { return }

@@ -3,7 +3,7 @@ import Ledger
 
 /// A small JSON object, parsed strictly by RFC 8259, with its members in document order.
 ///
-/// Used for the few requests that are not transactions; `TransactionParser` is faster.
+/// It serves the few requests that are not transactions. `TransactionParser` is faster.
 package struct StrictDocument: Sendable, Equatable {
     package enum Value: Sendable, Equatable {
         case string(String)
@@ -14,7 +14,7 @@ package struct StrictDocument: Sendable, Equatable {
         case array([Value])
         case object(StrictDocument)
 
-        /// With an article: "a number".
+        /// The name of the value's type with its article, such as "a number".
         package var name: String {
             switch self {
             case .string: "a string"

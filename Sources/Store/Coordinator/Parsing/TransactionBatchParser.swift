@@ -12,7 +12,7 @@ package struct NewlineDelimited: Sequence, IteratorProtocol {
 
     package init(_ bytes: UnsafeRawBufferPointer) { self.bytes = bytes }
 
-    /// Numbers count from 1.
+    /// Returns the next line that is not blank. Line numbers count from 1.
     package mutating func next() -> (number: Int, line: UnsafeRawBufferPointer)? {
         while start < bytes.count {
             let end =

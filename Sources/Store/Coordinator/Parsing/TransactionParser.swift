@@ -5,10 +5,11 @@ public import Ledger
 
 /// Parses a transaction from JSON in one pass, without building a tree.
 ///
-/// Strict RFC 8259: one object with the fields of the API and no others, each at most once. An optional field is absent
-/// if it is `null`, blank, `[]` or `{}`. `amount` is a number, or a string with one, and is never converted to binary
-/// floating point. The id of a user, merchant or device may be an integer, which is the same as its digits in a string. Names
-/// and ids are taken in their normal form. A document in UTF-16 or with a byte-order mark is taken too.
+/// The parser follows RFC 8259 strictly. A document is one object with the fields of the API and no others, each at
+/// most once. An optional field is absent if it is `null`, blank, `[]` or `{}`. `amount` is a number, or a string with
+/// one, and is never converted to binary floating point. The id of a user, merchant or device may be an integer, which
+/// is the same as its digits in a string. Names and ids are converted to their normal form. A document in UTF-16 or
+/// with a byte-order mark is accepted too.
 public struct TransactionParser: Sendable {
     /// 64 KiB.
     public static let defaultMaxDocumentBytes = 65_536
@@ -16,9 +17,10 @@ public struct TransactionParser: Sendable {
     static let maxReportedFaults = 32
 
     public let maxDocumentBytes: Int
-    /// A document may have the member `course`, as a line of an import does.
+    /// Whether a document may have the member `course`, as a line of an import does.
     public var takesCourse = false
-    /// Asked only about an IP address or a country that is not valid. `Intake` removes all other placeholders.
+    /// The parser consults the placeholders only for an IP address, a country or a channel that is not valid. `Intake`
+    /// removes all other placeholders.
     private let placeholders: @Sendable () -> Placeholders
 
     public init(
@@ -66,6 +68,8 @@ private struct DocumentScan {
 
     private let bytes: UnsafeBufferPointer<UInt8>
     private var cursor: JSONCursor
+    /// The position of each field's value, by the raw value of its `PaymentField`. There must be a slot for every
+    /// field.
     private var texts = InlineArray<20, JSONText>(repeating: .absent)
     private var own = OwnFieldsScan()
     /// One bit for each field whose key has occurred.
@@ -234,7 +238,8 @@ private struct DocumentScan {
     }
 
     private mutating func checkPresence(in transaction: Transaction) {
-        // An unknown kind is the fault, and not what a payment would need.
+        // An unknown kind counts as a login here. The error then names the kind, and not the fields that a payment
+        // would need.
         let kind = transaction.kind.map { EventKind(name: $0) ?? .login } ?? .payment
         let hasMoney = isPresent(.amount) || isPresent(.currency)
         for field in [PaymentField.amount, .currency, .merchant] where !isWrong(field) && !isPresent(field) {

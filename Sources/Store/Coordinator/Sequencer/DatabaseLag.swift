@@ -4,8 +4,9 @@ import Raft
 
 /// The committed rows that the leader's PostgreSQL does not have yet.
 ///
-/// A sender of batches can make rows faster than PostgreSQL takes them, so a slow PostgreSQL holds up such proposals. One
-/// that is away or frozen does not, because payments must go on without it. Then only the size of the log limits them.
+/// A sender of batches can produce rows faster than PostgreSQL stores them, so a slow PostgreSQL holds up such
+/// proposals. One that is away or frozen does not, because payments must go on without it. Then only the size of the
+/// log limits them.
 struct DatabaseLag {
     /// A PostgreSQL that applies nothing for so long is frozen, not slow.
     private static let frozenMicroseconds: Int64 = 3_000_000
@@ -13,6 +14,7 @@ struct DatabaseLag {
     private let database: any LedgerDatabase
     private let maximumRows: Int
     private var entries: Deque<(index: LogIndex, rows: Int)> = []
+    /// The sum of the rows in `entries`, which are in the order of the log.
     private var rows = 0
     /// How far PostgreSQL was when it last moved, while it lags.
     private var progress: (applied: LogIndex, at: Int64)?

@@ -1,7 +1,7 @@
 package import Raft
 import Synchronization
 
-/// Notifies listeners when this node starts or stops acting as the leader. It starts only after it has folded all
+/// Notifies listeners when this node starts or stops acting as the leader. It starts only after it has applied all
 /// entries of earlier leaders.
 package final class LeadershipNotices: Sendable {
     private struct Content {
@@ -28,7 +28,7 @@ package final class LeadershipNotices: Sendable {
         for listener in listeners { listener.yield(term != nil) }
     }
 
-    /// The current state, then every change until `finish`.
+    /// Returns a stream that yields whether this node leads: first the current value, then every change until `finish`.
     package func listen() -> AsyncStream<Bool> {
         let (stream, continuation) = AsyncStream.makeStream(of: Bool.self, bufferingPolicy: .bufferingNewest(1))
         let number = content.withLock { content -> UInt64? in

@@ -37,7 +37,7 @@ package final class LookUps: Sendable {
         var isMissing: Bool { if case .missing = self { true } else { false } }
     }
 
-    /// Enough for a look-up and its entry.
+    /// The pause in `letPass`, which is long enough for a look-up and its entry.
     private static let passingTime = Duration.milliseconds(100)
 
     private let database: any LedgerDatabase
@@ -51,7 +51,8 @@ package final class LookUps: Sendable {
         self.logger = logger
     }
 
-    /// Gives the proposal with the answer to `requeue`. If PostgreSQL can't answer, it refuses all but payments.
+    /// Asks PostgreSQL, and passes the proposal with the answer to `requeue`. If PostgreSQL can't answer, payments are
+    /// queued again without an answer, and other proposals are refused.
     ///
     /// - Parameter committed: the control state without the pending entries, which PostgreSQL can't have.
     func ask(
@@ -85,20 +86,21 @@ package final class LookUps: Sendable {
         }
     }
 
-    /// What the proposal's look-up says of these payments now.
+    /// Checks whether the answer to the proposal's look-up still holds for these payments in the current state.
     func answer(to proposal: QueuedProposal, about ids: [TransactionID], in state: LedgerState) -> Answer {
         guard let stored = proposal.stored, !state.hasAmended(stored.known) else { return .missing }
         guard stored.deletions == state.privacy.deletions else { return .missing }
         return state.isCovered(by: stored.known, payments: ids) ? .valid(stored.known) : .behind
     }
 
-    /// To be called before each deletion of a job. It waits for a moment if the last one has voided an answer.
+    /// A job calls this before each deletion. It waits for a moment if the last deletion has voided an answer.
     package func letPass() async throws {
         guard wasVoidedByDeletion.exchange(false, ordering: .relaxed) else { return }
         try await Task.sleep(for: Self.passingTime)
     }
 
-    /// The proposal's entry would hold the bodies of these payments, which own fields can make large.
+    /// Whether the bodies of these payments exceed an entry. The proposal's entry would hold them, and own fields can
+    /// make them large.
     private func isTooLarge(_ proposal: QueuedProposal, naming ids: [TransactionID]) -> Bool {
         guard let stored = proposal.stored?.known.payments else { return false }
         var own: [TransactionID: Int] = [:]

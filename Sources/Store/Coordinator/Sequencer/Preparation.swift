@@ -5,16 +5,17 @@ import Synchronization
 
 /// Has other threads prepare large groups of payments before they queue for their entry: see `GroupPreparer`.
 ///
-/// That is a third of the work for a payment, and the part that waits for the disk. The sequencer's thread meanwhile takes
-/// decisions and the batches of other nodes.
+/// Preparation is a third of the work for a payment, and the part that waits for the disk. Meanwhile the sequencer's
+/// thread is free for decisions and for the batches of other nodes.
 final class Preparation: Sendable {
-    /// As of the last commit. Nil before the sequencer has begun.
+    /// The preparer for the state at the last commit. It is nil before the sequencer has begun.
     let preparer = Mutex<GroupPreparer?>(nil)
     private let limits: Sequencer.Limits
     private let clock: ClusterClock
     private let threads = DispatchQueue(label: "prepare", attributes: .concurrent)
     private let streamThread = DispatchQueue(label: "prepare-stream")
-    /// The payments that are prepared, or about to be, and have no answer yet.
+    /// The number of payments that are prepared, or about to be, and have no answer yet. It never exceeds
+    /// `Limits.recordsPrepared`.
     private let payments = Mutex(0)
 
     init(limits: Sequencer.Limits, clock: ClusterClock) {
@@ -22,7 +23,7 @@ final class Preparation: Sendable {
         self.clock = clock
     }
 
-    /// Gives the proposal to `enter`, prepared if that is worth it and there is room.
+    /// Passes the proposal to `enter`, prepared if that is worth it and there is room.
     ///
     /// - Parameter usesThreads: false in a simulation.
     func pass(_ queued: QueuedProposal, usesThreads: Bool, to enter: @escaping @Sendable (QueuedProposal) -> Void) {
@@ -45,8 +46,8 @@ final class Preparation: Sendable {
         if usesThreads { threads.async(execute: work) } else { work() }
     }
 
-    /// The same for the batches of a stream, in their order. They go to the leader one at a time, so they are prepared while
-    /// they wait for that. Their reader bounds their number.
+    /// Prepares the batches of a stream and passes them to `submit` in their order. They go to the leader one at a
+    /// time, so they are prepared while they wait for that. The stream's reader bounds their number.
     func pass(streamed group: ProposedGroup, to submit: @escaping @Sendable (ProposedGroup) -> Void) {
         streamThread.async { [self] in
             var group = group

@@ -8,20 +8,22 @@ struct QueuedProposal: Sendable {
     var request: RequestNumber?
     /// The duplicates that PostgreSQL knows of; nil before the look-up.
     var known: KnownDuplicates?
-    /// The payments that it names, from PostgreSQL; nil before the look-up.
+    /// The payments that the proposal names, from PostgreSQL; nil before the look-up.
     var stored: StoredPayments?
     var imported: Sequencer.ImportLookUp?
-    /// PostgreSQL was asked, whether or not it has answered.
+    /// Whether PostgreSQL was asked, even if it has not answered.
     var wasLookedUp = false
-    /// The key that its sealed values were last put under.
+    /// The key under which the proposal's values were last sealed.
     var sealingKey: KeyID?
-    /// An entry with this proposal and others was too large.
+    /// Whether the proposal needs an entry of its own, because one that it shared was too large or had an unreadable
+    /// body.
     var goesAlone = false
-    /// On the monotonic clock, in microseconds.
+    /// When the proposal reached the leader, in microseconds on the monotonic clock.
     var queuedAt: Int64 = 0
     var reply: Sequencer.Reply
 
     var isDecisions: Bool { proposal.isDecisions }
+    /// Whether the proposal may overtake a batch, as labels, reviews and small changes do.
     fileprivate var mayPass: Bool { !proposal.isPayments && !proposal.isOutcomes && !proposal.isBulk }
     fileprivate var endsRebuild: Bool {
         if case .change(_, let step as RebuildStep, _) = proposal { step.end != nil } else { false }
@@ -49,9 +51,10 @@ struct ProposalQueue {
     /// How many proposals have passed the oldest one that is no decision.
     private var passes = 0
     private var lastEntry = (at: Int64(0), records: 0)
-    /// Nil unless the last outcomes shared their entry, with each other or with payments.
+    /// When the last outcomes shared their entry, with each other or with payments; nil if they did not.
     var sharedOutcomesAt: Int64?
-    /// Until then everything waits for the last `RebuildStep`, which must follow the entry that it was compared with.
+    /// Until this time all proposals wait for the last `RebuildStep`, which must follow the entry that it was compared
+    /// with.
     var pausedUntil: Int64?
 
     init(limits: Sequencer.Limits) { self.limits = limits }
@@ -68,7 +71,7 @@ struct ProposalQueue {
     @discardableResult
     mutating func removeFirst() -> QueuedProposal { waiting.removeFirst() }
 
-    /// - Parameter indexes: rising ones of `all`.
+    /// - Parameter indexes: indexes into `all`, in ascending order.
     mutating func remove(at indexes: [Int]) {
         var rest = indexes[...]
         waiting = Deque(
@@ -92,8 +95,8 @@ struct ProposalQueue {
         waiting.removeAll()
     }
 
-    /// Puts what waits under the active key. So no entry after an activation has an earlier key, even if it comes from a
-    /// node that lags, or from a Kafka record that was written before.
+    /// Seals all waiting proposals under the active key. So no entry after an activation has an earlier key, even if it
+    /// comes from a node that lags, or from a Kafka record that was written before.
     mutating func reseal(to key: KeyID, _ sealer: Sealer) throws {
         let loaded = sealer.ring.keyIDs
         guard loaded.count > 1 else { return }
@@ -166,7 +169,8 @@ struct ProposalQueue {
         guard !waiting.isEmpty else { return nil }
         var rest = 0
         if waiting.allSatisfy(\.proposal.isOutcomes) {
-            // They can ride with the next decision, which would otherwise wait for the commit of their entry.
+            // The outcomes can share the entry of the next decision, which would otherwise wait for the commit of
+            // theirs.
             guard areDecisionsFlowing(at: now) else { return nil }
             rest = limits.yieldMilliseconds - milliseconds(from: sharedOutcomesAt, to: now)
         } else if lastEntry.records >= limits.recordsThatGather, isTurnOfDecisions || !areDecisionsFlowing(at: now) {

@@ -5,9 +5,10 @@ import Synchronization
 
 /// The latest committed payments, so that their outcomes and repetitions need no PostgreSQL.
 ///
-/// Both usually come within seconds. Every node keeps the payments as it folds them, so a new leader has them too. This
-/// is a cache and no part of the replicated state: it has a payment as a database has it at the folded entry, or not at
-/// all. Bodies stay sealed and reach no file, so an erasure or a new key only has to drop them.
+/// Both usually come within seconds. Every node keeps the payments as it applies their entries, so a new leader has
+/// them too. This is a cache and no part of the replicated state. It has a payment exactly as a database has it at the
+/// last applied entry, or not at all. Bodies stay sealed and reach no file, so an erasure or a new key only has to drop
+/// them.
 package final class RecentPayments: Sendable {
     package struct Payment: Sendable {
         package let record: LedgerRecord
@@ -19,7 +20,7 @@ package final class RecentPayments: Sendable {
         fileprivate var amendedBody: [UInt8]?
         fileprivate var standing = AlertStanding.new
 
-        /// The newest: see `Amendment`.
+        /// The payment's newest body: see `Amendment`.
         package var body: [UInt8] { amendedBody ?? record.body }
 
         package var known: KnownPayment {
@@ -31,7 +32,8 @@ package final class RecentPayments: Sendable {
         }
     }
 
-    /// Payments are forgotten in pages. New ones thus go to tables that fit the processor's cache.
+    /// Payments are added to the newest page and dropped a whole page at a time. So new ones go into dictionaries that
+    /// fit the processor's cache.
     private struct Page {
         var payments: [Payment] = []
         var positions: [TransactionID: Int] = [:]
@@ -39,7 +41,7 @@ package final class RecentPayments: Sendable {
         var earliestMicroseconds = Int64.max
         var bytes = 0
 
-        /// `bytes` stays, as the page's share of the cache.
+        /// Leaves `bytes` unchanged, so the page keeps its share of the cache.
         mutating func removePayments(where isSelected: (Payment) -> Bool) {
             let count = payments.count
             payments.removeAll(where: isSelected)
@@ -55,7 +57,7 @@ package final class RecentPayments: Sendable {
     private static let overheadBytes = 256
 
     private let maximumBytes: Int
-    /// Newest first.
+    /// The newest page comes first.
     private let pages = Mutex<Deque<Page>>([])
 
     package init(maximumBytes: Int) { self.maximumBytes = maximumBytes }
@@ -64,7 +66,7 @@ package final class RecentPayments: Sendable {
         pages.withLock { pages in Self.find(id, in: pages).map { pages[$0.page].payments[$0.position] } }
     }
 
-    /// Adds those of the payments that are here, and returns the others.
+    /// Adds the cached payments among `ids` to `known`, and returns the other ids.
     func add(_ ids: [TransactionID], to known: inout KnownPayments) -> [TransactionID] {
         pages.withLock { pages in
             var missing: [TransactionID] = []
@@ -91,7 +93,7 @@ package final class RecentPayments: Sendable {
 
     package func removeAll() { pages.withLock { $0 = [] } }
 
-    /// To be called for each committed entry, in order.
+    /// Updates the cache. It must be called for each committed command, in the order of the log.
     package func apply(_ command: Command) {
         pages.withLock { pages in
             switch command {

@@ -3,10 +3,16 @@ import Ledger
 import Logging
 import Raft
 
+/// Proposes the batches of imports.
+///
+/// An import may store a payment again that was deleted, but the state's index still has the ids of deleted payments for
+/// a while. Only PostgreSQL knows which are gone, so such a batch needs a look-up of its ids. A batch with labels also
+/// needs a look-up of their payments: see `LookUps`.
 extension Sequencer {
     /// What the state was like when the look-up for an imported batch began.
     struct ImportLookUp: Sendable {
-        /// While it stays the same, no import is taken. So a deleted payment is stored again only after a sweep.
+        /// The mark changes with the leader and with each import that it proposes. While it stays the same, a deleted
+        /// payment can be stored again only after a sweep, so the answer to a look-up of ids still holds.
         struct Mark: Sendable, Equatable {
             let term: Term
             let sequence: UInt64
@@ -15,11 +21,11 @@ extension Sequencer {
         let mark: Mark
         let mayBeDeleted: Set<TransactionID>
         let deletions: UInt64
-        /// Whether it waits until the database has all entries.
+        /// Whether the look-up waits until the database has all applied entries.
         let waits: Bool
     }
 
-    /// Takes an imported batch as one entry, after a look-up of what memory does not cover.
+    /// Proposes an imported batch as one entry, after a look-up of what memory does not cover.
     func proposeImport(_ batch: ProposedImport, of next: QueuedProposal, term: Term) throws {
         let labels = batch.labels.map(\.label)
         let mark = ImportLookUp.Mark(term: term, sequence: lastImportSequence)

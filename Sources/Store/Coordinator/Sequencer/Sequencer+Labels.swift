@@ -4,7 +4,11 @@ import Logging
 import Raft
 import Security
 
-/// Labels and reviews.
+/// Proposes labels and reviews in entries of their own.
+///
+/// Such an entry carries the payments that it names, so each proposal first needs a look-up: see `LookUps`. A label
+/// that closes an alert is followed by a second entry with that review. Labels of recent payments without an alert may
+/// share an entry of payments instead: see `addWaitingReports`.
 extension Sequencer {
     /// A proposal of labels with the valid answer to its look-up.
     private struct LookedUpLabels {
@@ -63,7 +67,7 @@ extension Sequencer {
         } catch {
             guard error.group != nil else { throw error }
             logger.error("refused labels of what can't be opened", metadata: ["error": "\(error)"])
-            // Take them one by one, so that only the labels of the unreadable payment are refused.
+            // Propose them one by one, so that only the labels of the unreadable payment are refused.
             guard proposals.count > 1 else { return proposals[0].reply(.refused(.unreadable)) }
             for one in ready { try proposeEntry(ofLabels: [one], term: term) }
         }

@@ -12,6 +12,8 @@ extension Sequencer {
     /// The log is applied in parts of this size. Between them the state is published and the cache is checked for room.
     private static let bytesPerRead = 1 << 20
 
+    /// Applies the committed entries in order. It stops early if the cache of records is full. Pending entries are
+    /// confirmed even then, because the cache can only be written when none is left.
     func applyCommitted() throws {
         while lastApplied < committed, !speculations.isEmpty || makeRoom() {
             let entries = try consensus.entries(from: lastApplied.next, through: committed, maxBytes: Self.bytesPerRead)
@@ -42,6 +44,7 @@ extension Sequencer {
     }
 
     private func applyCommand(_ entry: LogEntry) throws {
+        // The leader has applied its own commands when it proposed them, and they commit in that order.
         if case .leading(let term) = leadership, entry.term == term {
             guard let speculation = speculations.popFirst() else {
                 preconditionFailure("entry \(entry.index) of this leader's own term was not prepared by it")
@@ -57,6 +60,7 @@ extension Sequencer {
         recordCommit(command, at: entry.index)
     }
 
+    /// Makes the oldest speculation final, and answers the requests and reads that waited for its commit.
     private func confirm(_ speculation: Speculation, at index: LogIndex) {
         if speculation.undo != nil {
             state.confirm(at: index)
@@ -82,9 +86,12 @@ extension Sequencer {
         lag.add(rows: command.rowCount, at: index)
     }
 
-    /// Shows other threads what they need of the state without waiting.
+    /// Publishes what other threads need of the committed state, so that they can read it without waiting. The index is
+    /// stored last, so a thread that sees an index sees a control state that is at least as new.
+    ///
     /// Throws if this node lacks the key that the cluster seals with.
     func publish() throws {
+        // The oldest undo record has the control state from before all pending entries.
         let control = speculations.lazy.compactMap(\.undo).first?.control ?? state.control
         try control.rotation?.activate(in: sealer)
         published.withLock { $0 = control }
@@ -110,7 +117,7 @@ extension Sequencer {
         let stored = state.records.stored
         let oldPreparer = preparation.preparer.withLock { exchange(&$0, with: preparer) }
         let oldRecords = publishedRecords.withLock { exchange(&$0, with: stored) }
-        // A store that ends takes its time, for which no reader of a lock should wait.
+        // Closing a store takes time. The old values are released outside the locks, so that no reader waits for that.
         withExtendedLifetime((oldPreparer, oldRecords)) {}
     }
 
@@ -122,13 +129,13 @@ extension Sequencer {
         }
     }
 
-    /// False if the records must be written first.
+    /// Starts a write if the cache of records is full. Returns false if the caller must wait for that write.
     func makeRoom() -> Bool {
         if state.records.isFull { saveIfDue() }
         return !state.records.isFull
     }
 
-    /// The fold up to the last committed entry, without speculations.
+    /// A copy of the state at the last committed entry, with all speculations undone.
     package var committedFold: CommittedFold {
         var committed = state
         for speculation in speculations.reversed() {
@@ -173,12 +180,13 @@ extension Sequencer {
         }
     }
 
-    /// Folds what is committed, as far as the cache has room.
+    /// Applies what is committed, as far as the cache has room. A new leader begins to lead once it has applied
+    /// everything.
     func catchUp() throws {
         try applyCommitted()
         if case .catchingUp(let term) = leadership, lastApplied >= committed {
-            // All entries of earlier leaders are committed by now, and this term has only its no-op. So the fold equals
-            // the log, and the next entry is the one that this node proposes next.
+            // All entries of earlier leaders are committed by now, and this term has only its no-op. So the state has
+            // the whole log, and the next entry is the one that this node proposes next.
             leadership = .leading(term)
             logger.info("leading", metadata: ["term": "\(term)", "folded": "\(lastApplied)"])
         }
@@ -214,7 +222,7 @@ extension Sequencer {
 
 /// Why the sequencer refuses a call or has to end.
 package enum SequencerError: Error, Equatable, CustomStringConvertible {
-    /// Only followers install snapshots; the leader has the log.
+    /// The node leads. Only followers install snapshots, because the leader has the log.
     case leads
     case stopped
     /// The entry holds no membership. The node must end.

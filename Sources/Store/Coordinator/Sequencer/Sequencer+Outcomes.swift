@@ -5,10 +5,11 @@ import Logging
 import Raft
 import Security
 
-/// Outcomes that have met no payments to ride with. Those of `RecentPayments` share an entry.
-/// Those of older payments are looked up first, as labels are.
+/// Proposes the outcomes that have found no entry of payments to share.
+///
+/// Outcomes of `RecentPayments` share one entry. Outcomes of older payments need a look-up first, as labels do.
 extension Sequencer {
-    /// Takes the outcomes at the head of the queue.
+    /// Proposes the outcomes at the head of the queue.
     func proposeOutcomes(term: Term) {
         var proposals: [QueuedProposal] = []
         var reports: [OutcomeReport] = []
@@ -30,16 +31,17 @@ extension Sequencer {
         proposeEntry(ofOutcomes: reports, from: proposals, known: known, term: term)
     }
 
-    /// Such a proposal gets its first answer when it is at the head of the queue.
+    /// Whether the proposal's number has been answered or is among `proposals`. Such a proposal stays in the queue, and
+    /// gets the first answer when it reaches the head.
     func repeatsRequest(_ next: QueuedProposal, after proposals: [QueuedProposal]) -> Bool {
         guard let request = next.request else { return false }
         return state.firstAnswer(to: request, nowMicroseconds: now) != nil
             || proposals.contains { $0.request?.value == request.value }
     }
 
-    /// False if only a database can say what one of the payments is.
+    /// Adds the reports' payments to `known`. Returns false if one of them needs a look-up.
     private func addRecentPayments(of reports: [OutcomeReport], to known: inout KnownPayments) -> Bool {
-        // They have only what is committed.
+        // `RecentPayments` has only what is committed.
         guard speculations.isEmpty else { return false }
         return recentPayments.add(reports.map(\.id), to: &known).allSatisfy { state.fingerprint(of: $0) == nil }
     }

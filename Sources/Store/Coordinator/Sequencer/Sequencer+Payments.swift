@@ -3,12 +3,17 @@ import Ledger
 import Logging
 import Raft
 
-/// Entries of payments, and the outcomes and labels that share them.
+/// Proposes entries of payments, with the outcomes and labels that share them.
+///
+/// Each entry costs a flush on a majority of the nodes, so the leader fills it with as many waiting requests as the
+/// limits allow. Decisions and batches never share an entry, so that a customer does not wait for the scoring of a
+/// batch. `LedgerState.propose` then drops duplicates, scores the new payments and updates the state, and `replicate`
+/// appends the result to the log.
 extension Sequencer {
-    /// What an entry has so far.
+    /// The proposals that have been chosen for an entry so far. The first one always fits, whatever its size.
     private struct SharedEntry {
         var proposals: [QueuedProposal] = []
-        /// The payments that its reports name.
+        /// The stored payments that the entry's outcomes and labels name.
         var known = KnownPayments()
         private var records = 0
         private var bytes = 0
@@ -33,7 +38,7 @@ extension Sequencer {
         }
     }
 
-    /// Takes as many waiting groups as one entry may hold.
+    /// Proposes as many waiting groups as one entry may hold.
     func proposePayments(term: Term) throws {
         var entry = SharedEntry(
             maximumRecords: queue.maximumRecords(at: clock.monotonic()), maximumBytes: limits.bytesPerEntry)
@@ -45,7 +50,7 @@ extension Sequencer {
                 guard entry.proposals.isEmpty else { break }
                 return lookUp(LookUp(payments: older, atLeast: lastApplied), for: queue.removeFirst())
             }
-            // A stream asks once. Without a valid answer those reports wait, and its payments go on.
+            // A batch of a stream gets one look-up. Without a valid answer its reports wait, and its payments go on.
             if !older.isEmpty, case .valid(let stored) = storedPayments(older, of: next) {
                 for id in older {
                     entry.known.payments[id] = stored.payments[id]

@@ -5,7 +5,18 @@ import Logging
 import Raft
 import Synchronization
 
-/// Orders new proposals while this node leads.
+/// Turns waiting proposals into entries while this node leads.
+///
+/// Each entry is made in the same three steps:
+///
+/// 1. `ProposalQueue` moves the proposals of the next entry to its head.
+/// 2. The function for their kind, such as `proposePayments`, applies them to the state at once. The state returns an
+///    update: the command for the log, the outcome, and what undoes the command.
+/// 3. `replicate` records the update as a `Speculation` and passes the command to consensus. The requests are answered
+///    when the entry is committed: see `confirm`.
+///
+/// Every update that has a command must reach `replicate`, which either appends it or undoes it. Otherwise the leader's
+/// state would differ from that of its followers.
 extension Sequencer {
     func proposeWaiting() throws {
         guard case .leading(let term) = leadership else { return }
@@ -26,7 +37,8 @@ extension Sequencer {
         }
     }
 
-    /// Batches are judged while the payments before them commit.
+    /// Whether the leader may make another entry now. Normally it waits until the previous one is committed. Only
+    /// batches of payments are scored while the payments before them commit.
     var mayBeginEntry: Bool {
         guard let last = speculations.last else { return true }
         guard speculations.count < limits.entriesAhead, case .transactions = last.command else { return false }
@@ -56,8 +68,8 @@ extension Sequencer {
         lag.isTooLarge(at: clock.monotonic())
     }
 
-    /// Removes the entries of lists, the revocations and the requests whose end has come, before the next payments are
-    /// judged. A new leader does what the one before it has not.
+    /// Removes the entries of lists, the revocations and the requests that have expired, before the next payments are
+    /// scored. A new leader removes what the previous one has left.
     private func removeEndedEntries(term: Term) throws {
         while speculations.count < limits.entriesAhead {
             // A revoked entry ends at time zero, which needs no clock.
@@ -72,7 +84,7 @@ extension Sequencer {
         }
     }
 
-    /// An end needs no second person.
+    /// Applies a change that the leader makes by itself, such as an expiry. It needs no approval by a second person.
     private func applyOwnChange<Kind: Change>(
         _ change: Kind, as author: String = "redoubt"
     ) throws -> Taken<EncodedOutcome> {
@@ -84,17 +96,18 @@ extension Sequencer {
         LeaderView(sealer: sealer, members: membership.members.map(\.number), mayExpire: mayExpire(), if: precondition)
     }
 
-    /// Reads the clock. Nothing ends unless the majority agrees with its time and with that of the log.
+    /// Reads the clock into `now`, and returns whether anything may expire. That needs a majority that agrees with this
+    /// time, and a log whose time is not ahead of it.
     private func mayExpire() -> Bool {
         let reading = clock.reading
         now = reading.now
         return reading.standing == .agreed && !ClusterClock.isFuture(state.timeMicroseconds, at: now)
     }
 
-    /// What the leader proposes by itself. Nobody waits for the answer.
+    /// Wraps a proposal that the leader makes by itself. Nobody waits for its answer.
     private func ownProposal(_ proposal: Proposal) -> QueuedProposal { QueuedProposal(proposal: proposal) { _ in } }
 
-    /// Takes as many waiting proposals as one entry may hold.
+    /// Proposes as many waiting proposals as one entry may hold.
     private func proposeNextEntry(term: Term) throws {
         if let key = state.rotation?.key { try queue.reseal(to: key, sealer) }
         guard let next = queue.first else { return }
@@ -121,8 +134,8 @@ extension Sequencer {
         case .numbered: preconditionFailure("the number is removed when it is submitted")
         case .verification(let id):
             queue.removeFirst()
-            // Only changes of the fold advance its time, because the fold and PostgreSQL use it to decide which keys to
-            // forget.
+            // Only changes of the state advance its time, because the state and PostgreSQL use it to decide which keys
+            // to forget.
             let time = state.timeMicroseconds
             let command = Command.verify(timeMicroseconds: time, id: id)
             onTake?(Take(proposal: next.proposal, outcome: .nothing, command: command, timeMicroseconds: time))
@@ -130,7 +143,7 @@ extension Sequencer {
         }
     }
 
-    /// For a request that has come before.
+    /// Gives a repeated request its first answer, or refuses it if its key was used for other content.
     private func answer(_ next: QueuedProposal, with first: Answer, at index: LogIndex?, term: Term) {
         guard first.request.fingerprint == next.request?.fingerprint else { return next.reply(.refused(.keyReused)) }
         onTake?(
@@ -145,14 +158,15 @@ extension Sequencer {
         next.reply(.committed(index, .repeated(first)))
     }
 
-    /// Proposes what has changed, and answers the proposals when that is committed.
+    /// Appends the update to the log, and answers the proposals when it is committed.
     func replicate<Outcome>(
         _ update: Taken<Outcome>, _ outcome: ProposalOutcome, of proposals: [QueuedProposal], term: Term
     ) {
         replicate(update, outcome, of: proposals, replies: replies(to: proposals, outcome), term: term)
     }
 
-    /// The same for labels, whose answers also wait for the reviews that close their alerts.
+    /// Appends an update that may close alerts. The reviews that close them follow as a second entry, and the answers
+    /// wait for that one.
     func replicate<Outcome>(
         _ update: Taken<Outcome>, _ outcome: ProposalOutcome, of proposals: [QueuedProposal],
         closing: [ProposedReview], known: KnownPayments, term: Term
@@ -165,12 +179,13 @@ extension Sequencer {
             replies: replies(to: proposals, outcome), term: term)
     }
 
-    /// If nothing has changed, the proposals may repeat an entry that is not committed yet; the replies wait for it.
-    /// Returns false if the entry is too large, and all of it is undone.
+    /// Appends the update to the log. If it has changed nothing, there is no entry. The proposals may then repeat an
+    /// entry that is still pending, so their replies wait for it.
     ///
     /// - Parameters:
-    ///   - own: what the leader has taken by itself, as the second entry of these proposals.
+    ///   - own: the proposal that the leader has made by itself, as the second entry of these proposals.
     ///   - replies: one for each proposal, or none if such an entry follows.
+    /// - Returns: false if the entry is too large. The update is then undone.
     @discardableResult
     private func replicate<Outcome>(
         _ update: Taken<Outcome>, _ outcome: ProposalOutcome, of proposals: [QueuedProposal], as own: Proposal? = nil,
@@ -207,7 +222,7 @@ extension Sequencer {
             appendToLog(command, as: payload, undo: undo, replies: replies, term: term)
             return true
         }
-        // That a payment was taken stays true under another leader.
+        // A stored payment stays stored under another leader, so its answer needs no confirmation of the leadership.
         let replies = zip(proposals, replies).map { queued, own -> (reply: Reply, outcome: ProposalOutcome) in
             queued.proposal.isPayments ? own : (whileLeading(own.reply, in: term), own.outcome)
         }
@@ -219,7 +234,8 @@ extension Sequencer {
         return true
     }
 
-    /// For proposals whose entry is too large. Payments and outcomes that were only taken together get an entry each.
+    /// Handles proposals whose entry is too large. Payments and outcomes that only shared it get an entry each, and all
+    /// others are refused.
     private func refuseOrSeparate(_ proposals: [QueuedProposal]) {
         if proposals.count > 1, proposals.contains(where: { $0.proposal.isPayments || $0.proposal.isOutcomes }) {
             queue.separate(proposals)
@@ -257,7 +273,7 @@ extension Sequencer {
         }
     }
 
-    /// Splits the outcome of proposals that were taken together.
+    /// Splits the outcome of proposals that share an entry into one reply for each.
     private func replies(
         to proposals: [QueuedProposal], _ outcome: ProposalOutcome
     ) -> [(reply: Reply, outcome: ProposalOutcome)] {
@@ -270,12 +286,13 @@ extension Sequencer {
         }
     }
 
-    /// Takes the proposal out of the order until PostgreSQL has answered.
+    /// Starts a look-up for a proposal that has left the queue. The proposal is queued again when PostgreSQL has
+    /// answered.
     func lookUp(_ question: LookUp, for proposal: QueuedProposal) {
         lookUps.ask(question, for: proposal, committed: published.withLock { $0 }) { [self] in enter($0) }
     }
 
-    /// See `LookUps`.
+    /// Returns the stored payments from the proposal's look-up, if that answer still holds: see `LookUps`.
     func storedPayments(_ ids: [TransactionID], of proposal: QueuedProposal) -> LookUps.Answer {
         let answer = lookUps.answer(to: proposal, about: ids, in: state)
         guard case .valid(var known) = answer else { return answer }

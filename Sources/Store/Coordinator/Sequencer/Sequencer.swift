@@ -14,6 +14,14 @@ import Synchronization
 /// scored with the profiles as they will be, and passed to consensus. The commit of its entry then only confirms it.
 /// When the leadership is lost, uncommitted changes are undone in reverse order.
 ///
+/// These invariants hold between two inputs of the thread:
+///
+/// - `state` is the result of the log through `lastApplied`, followed by the commands of `speculations` in their order.
+/// - `lastApplied` never exceeds `committed`, and neither ever falls.
+/// - Only a leader that has applied all entries of earlier terms has speculations. So each committed command of its own
+///   term is the oldest speculation.
+/// - No outcome and no result of a read leaves the sequencer before all that it depends on is committed.
+///
 /// `Preparation` works ahead on batches, `ProposalQueue` chooses the proposals of the next entry, `LookUps` fetches the
 /// stored payments that they name, and `StateSaver` has the state written to disk.
 package final class Sequencer: @unchecked Sendable {
@@ -22,7 +30,7 @@ package final class Sequencer: @unchecked Sendable {
 
         /// The most entries that are proposed and not committed. New proposals wait for the next entry meanwhile.
         package var entriesAhead = 2
-        /// A further entry begins only with so many payments.
+        /// While an entry is pending, a further one begins only if at least this many payments wait.
         package var recordsOfSecondEntry = 64
         /// The minimum time between two entries under load, so that more records share the cost of an entry. Applies
         /// only after an entry with at least `recordsThatGather` records, and while less than `bytesThatHurry` bytes
@@ -30,32 +38,36 @@ package final class Sequencer: @unchecked Sendable {
         package var gatherMilliseconds = 2
         package var recordsThatGather = 8
         package var bytesThatHurry = 256 << 10
-        /// Other proposals let decisions pass for so long, and outcomes gather meanwhile.
+        /// Other proposals let decisions pass for this long, and outcomes gather meanwhile.
         package var yieldMilliseconds = 15
-        /// So many labels, reviews or changes may pass a batch, which then gets its turn.
+        /// This many labels, reviews or changes may pass a batch, which then gets its turn.
         package var passesInARow = 16
         /// While decisions come, batches are joined only up to this size.
         package var recordsBesideDecisions = 256
         /// The memory for `RecentPayments`.
         package var recentBytes = 64 << 20
-        /// After a fold, a follower lets further commits gather for so long, unless somebody waits for them.
+        /// After it has applied entries, a follower lets further commits gather for this long, unless somebody waits
+        /// for them.
         package var applyDelayMilliseconds = 10
-        /// `Preparation` takes groups from this size on. Beyond the second number, payments wait unprepared.
+        /// `Preparation` works on groups with at least this many payments.
         package var recordsWorthPreparing = BodyHandover.leastPayments
+        /// The most prepared payments that may wait. Further ones wait unprepared.
         package var recordsPrepared = 16_384
+        /// The most records and estimated bytes up to which proposals are joined in one entry.
         package var recordsPerEntry = 8192
         package var bytesPerEntry = 6 << 20
-        /// The encoded entry, with all that the leader has added.
+        /// The most bytes of an encoded entry, with all that the leader has added.
         package var encodedBytesPerEntry = RaftLog.maximumPayloadBytes
-        /// For one proposal that names stored payments.
+        /// The most bytes of stored bodies that one proposal may bring into its entry.
         package var bodyBytesPerEntry = 12 << 20
         /// The most proposals that may wait at the leader, and their bytes. More are refused.
         package var proposalsWaiting = 4096
         package var bytesWaiting = 256 << 20
         /// Batches wait while a connected PostgreSQL lacks more committed records than this.
         package var recordsUnapplied = 200_000
+        /// Proposals are refused while the log is larger than this.
         package var logBytes = 8 << 30
-        /// The log bytes between two checkpoints. Limits how much a restart must fold again.
+        /// The log bytes between two checkpoints. This limits how much a restart must apply again.
         package var bytesPerCheckpoint = 16 << 20
     }
 
@@ -68,7 +80,7 @@ package final class Sequencer: @unchecked Sendable {
         case proposal(QueuedProposal)
         /// Consensus refused the entry.
         case refused(sequence: UInt64)
-        /// Runs on the thread, or with nil after the thread has ended.
+        /// The function runs on the thread. If the thread has ended, it is called with nil.
         case call(@Sendable (Sequencer?) -> Void)
         case stop
     }
@@ -96,13 +108,14 @@ package final class Sequencer: @unchecked Sendable {
 
     struct Inbox: Sendable {
         var inputs: [Input] = []
+        /// The number of proposals that are submitted and not yet answered, and their bytes.
         var proposals = 0
         var bytes = 0
         var isStopped = false
         /// The inputs for which the thread need not wake now.
         var defers = DeferredInputs()
 
-        /// Those before any other input.
+        /// Removes and returns the proposals that come before any other kind of input.
         mutating func dequeueLeadingProposals() -> [Input] {
             let count = inputs.prefix(while: { if case .proposal = $0 { true } else { false } }).count
             defer { inputs.removeFirst(count) }
@@ -118,18 +131,19 @@ package final class Sequencer: @unchecked Sendable {
         }
     }
 
-    /// An entry that is proposed but not committed.
+    /// An entry that the leader has applied to its state and proposed, but that is not committed yet.
     struct Speculation {
         var sequence: UInt64
         /// Nil for a verification, which changes nothing.
         var undo: LedgerUndo?
         var command: Command
         var replies: [(reply: Reply, outcome: ProposalOutcome)]
-        /// Reads that saw this entry as the newest.
+        /// The reads that saw this entry as the newest. They are delivered when it commits, and repeated if it is
+        /// undone.
         var readers: [Reader] = []
     }
 
-    /// A read of the fold. Its result is delivered once everything that it saw is committed.
+    /// A read of the state. Its result is delivered once everything that it saw is committed.
     struct Reader {
         let look: @Sendable (LedgerState, Judge) -> @Sendable () -> Void
         let failed: @Sendable () -> Void
@@ -138,9 +152,9 @@ package final class Sequencer: @unchecked Sendable {
 
     enum LeadershipState {
         case follower
-        /// Elected, but the entries of earlier leaders are not all committed, so nothing can be scored yet.
+        /// The node is elected, but the entries of earlier leaders are not all committed, so nothing can be scored yet.
         case elected
-        /// They are committed, but not all folded.
+        /// The entries of earlier leaders are committed, but not all applied.
         case catchingUp(Term)
         case leading(Term)
     }
@@ -151,9 +165,9 @@ package final class Sequencer: @unchecked Sendable {
     let clock: ClusterClock
     let limits: Limits
     let logger: Logger
-    /// The digests of the fold at verifications.
+    /// The digests of the state at verifications.
     package let digests: StateDigests
-    /// Whether this node leads and has folded all entries of earlier leaders.
+    /// Announces whether this node leads and has applied all entries of earlier leaders.
     package let notices = LeadershipNotices()
     package let recentPayments: RecentPayments
     package let lookUps: LookUps
@@ -161,42 +175,48 @@ package final class Sequencer: @unchecked Sendable {
     private let onFailure: @Sendable (any Error) -> Void
     private let inbox = Monitor(Inbox())
     private let thread = Mutex<DedicatedThread?>(nil)
-    /// These three are as committed, for other threads. The control state is never older than the index.
+    /// These three show other threads the committed state. The control state is never older than the index.
     let publishedIndex: Atomic<UInt64>
     let publishedTerm: Atomic<UInt64>
     let published: Mutex<ControlState>
     let publishedRecords = Mutex<StoredRecords?>(nil)
-    /// The log's time, with what the leader has proposed.
+    /// The log's time, including the entries that the leader has proposed.
     let publishedTime = Atomic<Int64>(0)
     /// Since when the thread waits for a write of records, and for how long it has waited before.
     let writeWait = Mutex<(since: ContinuousClock.Instant?, earlier: Duration)>((nil, .zero))
-    /// Of the cluster, as committed; zero: not looked at yet.
+    /// The raw value of the committed cluster version. It is zero until the state is first published.
     let version = Atomic<UInt8>(0)
 
     // Only the thread uses the following properties.
     package internal(set) var state: LedgerState
     var leadership = LeadershipState.follower
+    /// The last committed entry that `state` has applied or confirmed.
     var lastApplied: LogIndex
     package internal(set) var foldedTerm: Term
     var membership: Membership
+    /// The highest index that is known to be committed. The state lags behind it while its cache is full.
     var committed: LogIndex
+    /// The pending entries, oldest first.
     var speculations: Deque<Speculation> = []
     var queue: ProposalQueue
     /// The cluster's time for the entry that is being made.
     var now: Int64 = 0
-    /// Hears of everything that the leader takes. For the simulator's model.
+    /// Called for everything that the leader applies ahead of its commit. The simulator checks its model with it.
     package var onTake: ((Take) -> Void)?
-    /// What it proposes first if it comes to lead a new cluster. To be set before the start.
+    /// The change that this node proposes first if it comes to lead a new cluster. It must be set before `start`.
     package var founding = VersionChange(to: .latest, timeline: .random())
+    /// The number of the newest speculation. It only rises, and identifies an entry before it has an index.
     var sequence: UInt64 = 0
     /// The `sequence` of the last entry of an import.
     var lastImportSequence: UInt64 = 0
+    /// Rises whenever speculations are undone. Once consensus has refused an entry, it refuses all later ones of the
+    /// same epoch, because they were built on that entry.
     var epoch: UInt64 = 1
     var lag: DatabaseLag
     var saver: StateSaver
     let judge: Judge
 
-    /// - Parameter onFailure: called when the fold can't continue. The node must end.
+    /// - Parameter onFailure: called when the sequencer can't continue. The node must end.
     package init(
         consensus: any Consensus, database: any LedgerDatabase, sealer: Sealer, blindIndex: BlindIndex,
         checkpoints: any Checkpoints, fold initial: CommittedFold, limits: Limits, clock: ClusterClock = ClusterClock(),
@@ -231,7 +251,7 @@ package final class Sequencer: @unchecked Sendable {
     // MARK: - From other threads
 
     package var foldedIndex: LogIndex { LogIndex(publishedIndex.load(ordering: .acquiring)) }
-    /// What all nodes keep to at `foldedIndex`.
+    /// The version that all nodes keep to, as far as this one has applied the log.
     package var clusterVersion: ClusterVersion {
         ClusterVersion(rawValue: version.load(ordering: .acquiring)) ?? .initial
     }
@@ -239,7 +259,7 @@ package final class Sequencer: @unchecked Sendable {
     /// Nil before the first write of records.
     package var recordStore: (any KeyValueStore)? { publishedRecords.withLock { $0?.store } }
 
-    /// The time since the last call for which entries have waited, because the cache was full and its write had not ended.
+    /// Returns how long entries have waited for a write of the full cache since the last call, and resets that time.
     package func removeWriteWait() -> Duration {
         writeWait.withLock { wait in
             let now = ContinuousClock.now
@@ -269,7 +289,7 @@ package final class Sequencer: @unchecked Sendable {
 
     package func statusChanged(_ status: Status) { enter(.status(status)) }
     package func committed(through index: LogIndex) { enter(.committed(index)) }
-    /// Folds at once what is committed.
+    /// Wakes the thread, so that it applies at once what is committed.
     func wake() { enter(.call { _ in }) }
 
     /// Proposes a change to the log. The reply comes exactly once, on any thread.
@@ -302,15 +322,15 @@ package final class Sequencer: @unchecked Sendable {
         preparation.pass(queued, usesThreads: usesThreads) { [self] in enter($0) }
     }
 
-    /// Replaces the fold by a snapshot's unless the own fold is as new. The log needs no entries up to the snapshot's
-    /// index; later ones are folded as usual.
+    /// Replaces the state by a snapshot's, unless the own state is as new. The log needs no entries up to the
+    /// snapshot's index. Later ones are applied as usual.
     ///
     /// Throws `SequencerError.leads` on the leader and changes nothing.
     package func install(_ snapshot: CommittedFold) async throws {
         try await call { try $0.replaceFold(by: snapshot) }
     }
 
-    /// The committed state of the fold.
+    /// Returns a copy of the state at the last committed entry that it has applied.
     package func committedFold() async throws -> CommittedFold {
         try await call { $0.committedFold }
     }
@@ -338,7 +358,7 @@ package final class Sequencer: @unchecked Sendable {
         }
     }
 
-    /// Reads the fold on its thread. Returns once everything that the read saw is committed.
+    /// Reads the state on the sequencer's thread. Returns once everything that the read saw is committed.
     ///
     /// Throws `SequencerError.stopped`.
     package func read<Value: Sendable>(_ look: @escaping @Sendable (LedgerState, Judge) -> Value) async throws -> Value
@@ -393,11 +413,12 @@ package final class Sequencer: @unchecked Sendable {
         }
     }
 
-    /// Does once what the thread does again and again, for a simulation that starts none.
-    /// - Returns: the milliseconds after which it has work even without an input; nil after the end.
+    /// Runs one round of the thread's loop, for a simulation that starts no thread.
+    ///
+    /// - Returns: the milliseconds after which there is work even without an input; nil after the end.
     package func work() -> Int? { work(on: inbox.withLock { exchange(&$0.inputs, with: []) })?.milliseconds }
 
-    /// Handles the inputs and takes waiting proposals. Returns how to wait for more, or nil after the end.
+    /// Handles the inputs and proposes what waits. Returns how to wait for more, or nil after the end.
     private func work(on inputs: [Input]) -> Wait? {
         let appliedBefore = lastApplied
         var inputs = inputs[...]

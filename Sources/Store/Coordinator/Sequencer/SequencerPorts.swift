@@ -6,17 +6,18 @@ package import Raft
 package import RaftLog
 internal import Replica
 
-// What the sequencer works with. The simulator and tests replace each.
+// These protocols are all that the sequencer needs of consensus, PostgreSQL and the disk. The simulator and the tests
+// replace each of them.
 
 /// The consensus below the coordinator.
 package protocol Consensus: Sendable {
-    /// At least one committed entry, from memory or disk.
+    /// Returns at least one committed entry, from memory or disk.
     func entries(from: LogIndex, through: LogIndex, maxBytes: Int) throws -> [LogEntry]
     /// Appends a command if this node leads in `term`; see `Replica.propose`.
     func propose(_ payload: [UInt8], term: Term, epoch: UInt64, completion: @escaping @Sendable (Bool) -> Void)
     /// The index that must be applied before a linearizable read; see `Replica.readIndex`.
     func readIndex() async -> LogIndex?
-    /// The same for a thread that can't wait.
+    /// Works like `readIndex()`, for a thread that can't wait.
     func readIndex(completion: @escaping @Sendable (LogIndex?) -> Void)
     var logBytes: Int { get }
     /// Has the log written in the format of this version of the cluster.
@@ -33,7 +34,7 @@ extension Replica: Consensus {}
 
 /// A question to the database about what memory does not cover.
 package struct LookUp: Sendable {
-    /// Which of these are still stored.
+    /// The ids of which the database is to say whether they are still stored.
     package var ids: [TransactionID] = []
     /// The payments to label or review.
     package var payments: [TransactionID] = []
@@ -50,11 +51,11 @@ package protocol LedgerDatabase: Sendable {
     var appliedIndex: LogIndex { get }
     var state: LedgerStoreState { get }
     var backgroundShare: BackgroundShare { get }
-    /// A committed entry has so many rows. It lets entries gather for long only while none is awaited.
+    /// Announces the rows of a committed entry. The database lets entries gather for long only while none is awaited.
     func expect(rows: Int, isAwaited: Bool, at index: LogIndex)
-    /// Spares it the decryption of a committed entry's payments.
+    /// Passes on the opened bodies of a committed entry, so that the database need not decrypt them again.
     func offer(_ bodies: OpenedBodies, at index: LogIndex)
-    /// The committed state has this timeline at this entry.
+    /// Tells the database which timeline the committed state has at this entry.
     func follow(_ timeline: Timeline?, at index: LogIndex)
 }
 
@@ -101,11 +102,11 @@ extension LedgerStore: LedgerDatabase {
     }
 }
 
-/// Where checkpoints of the fold go; see `CheckpointWriter`.
+/// The destination of the state's checkpoints and records; see `CheckpointWriter`.
 package protocol Checkpoints: Sendable {
     var isIdle: Bool { get }
     var newestBytes: Int { get }
-    /// The fold's records are sealed.
+    /// Writes a checkpoint. The caller must have sealed the state's changed records.
     func write(_ committed: CommittedFold)
     /// Makes room in memory between two checkpoints. A write that has failed comes again.
     func write(_ records: RecordWrite)
@@ -113,14 +114,15 @@ package protocol Checkpoints: Sendable {
 
 extension CheckpointWriter: Checkpoints {}
 
-/// What the leader has made of a proposal, before it is known whether that counts.
+/// What the leader has made of a proposal, before it is known whether its entry will be committed.
 package struct Take: Sendable {
-    /// All that were taken together.
+    /// All proposals of the entry, joined into one.
     package let proposal: Proposal
     package let outcome: ProposalOutcome
-    /// It goes to consensus next. Nil if nothing has changed.
+    /// The command that goes to consensus next; nil if nothing has changed.
     package let command: Command?
     package let timeMicroseconds: Int64
-    /// The numbered ones, with what each gets when this is committed. That is nil if another entry must follow first.
+    /// The numbered requests, with the answer that each gets when this entry is committed. The answer is nil if another
+    /// entry must follow first.
     package var requests: [(number: RequestNumber, answer: ProposalOutcome?)] = []
 }
