@@ -1,5 +1,4 @@
 # Starting rules for an online shop with one merchant. The numbers are not fitted to any data: backtest them on yours.
-version: 2
 
 # The importer gives providers' columns these names. A rule does not fire if a field that it needs is absent.
 fields:

@@ -4,7 +4,6 @@
 # as incoming, and a withdrawal as payout.
 # Send logins and account changes too, with their outcomes. Ask for a second factor when the decision is challenge, and
 # report authorised only if the customer passes it.
-version: 2
 
 fields:
   change: text     # In an account_change: password, email or phone.

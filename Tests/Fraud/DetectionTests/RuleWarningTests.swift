@@ -107,7 +107,7 @@ import Testing
 
     @Test(arguments: [
         ("sum: amount * amounts.rate", "hour > 1", "multiplies two amounts", true),
-        ("sum: amount", "kind == login and counters.c > 5", "no currency", true),
+        ("sum: amount", "hour > 1", "does not name the currency", true),
         ("sum: hour, in: EUR", "hour > 1", "only converts", false), ("sum: amount, in: EUO", "hour > 1", "EUR", false),
         ("where: local_hour('UTC') > 1", "hour > 1", "time zone data", false),
         (#"where: location matches_regex '\pL'"#, "hour > 1", "Unicode tables", true),
@@ -118,6 +118,6 @@ import Testing
         let text = ruleText(
             condition, sections: "amounts: {rate: {EUR: 1}}\ncounters: {c: {by: user, within: 1d, \(counter)}}")
         #expect(RuleProgram.faults(in: text, checksCodes: true).first?.reason.contains(words) == true)
-        #expect(RuleProgram.faults(in: text).isEmpty == compilesIfStored)
+        #expect(RuleProgram.faults(in: text, source: .stored(in: .v0_5)).isEmpty == compilesIfStored)
     }
 }

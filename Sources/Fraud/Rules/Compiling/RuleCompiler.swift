@@ -116,7 +116,7 @@ struct RuleCompiler {
             try parser.condition()
             code = parser.code
             if scope.warns {
-                let found = try parser.warnings + examine(start..<code.end)
+                let found = parser.warnings + examine(start..<code.end)
                 warnings += found.map { RuleDocument.error(when, $0) }
             }
             return parser.readsModel
@@ -125,17 +125,9 @@ struct RuleCompiler {
         }
     }
 
-    /// The warnings about a compiled condition. Refuses a new one that needs a currency for events which have none.
-    private func examine(_ condition: Range<Int>) throws(ExpressionError) -> [ExpressionError] {
-        let analysis = ConditionAnalysis(condition, of: code, counters: counters)
-        let read = code.instructions[condition].filter { $0.operation == .counter }.map { counters[Int($0.index)] }
-        if scope.checksCodes, let sum = read.first(where: { $0.isMoney && $0.currency == nil }),
-            analysis.canHold(for: EventKind.allCases), !analysis.canHold(for: EventKind.allCases.filter(\.movesMoney))
-        {
-            throw ExpressionError(
-                0, "these events have no currency for counters.\(sum.name); give the counter one, such as in: EUR")
-        }
-        return analysis.warning.map { [ExpressionError(0, $0)] } ?? []
+    /// The warnings about a compiled condition.
+    private func examine(_ condition: Range<Int>) -> [ExpressionError] {
+        ConditionAnalysis(condition, of: code, counters: counters).warning.map { [ExpressionError(0, $0)] } ?? []
     }
 
     private mutating func compileReason(
