@@ -2,7 +2,7 @@
 import Foundation
 import PackageDescription
 
-/// Debian and Ubuntu have it in GCC's libraries, which every Swift toolchain needs.
+/// Debian and Ubuntu have libbacktrace in GCC's libraries, which every Swift toolchain needs. Other systems may lack it.
 let hasLibbacktrace = FileManager.default.fileExists(atPath: "/etc/debian_version")
 
 let strict: [SwiftSetting] = [
@@ -161,7 +161,8 @@ let package = Package(
         .shim("COpenSSLShims", ["COpenSSL"]),
         .shim("CRdkafkaShims", ["CRdkafka"]),
 
-        // From the bottom of the house to the top: a module imports only modules above its own line.
+        // From the bottom of the house to the top: a module imports only modules above its own line. Each target lists
+        // what its sources import, and the loop at the end of this file adds the indirect dependencies.
         .module("Base/Basics", optimised: .always),
         // What clients send and get. The C target embeds openapi.yaml, which the gateway serves, into the program.
         .module("Base/API", ["Basics"], exclude: ["openapi.yaml"], optimised: .never),
@@ -178,7 +179,7 @@ let package = Package(
         .module("Base/Security", ["Basics", "COpenSSL"], optimised: .always),
         .module("Base/DiskStore", ["Basics", "CMappedFile", "CXXHash"], optimised: .always),
         .module("Base/Postgres", ["CLibpq", "Basics", logging]),
-        .module("Base/Kafka", ["CRdkafka", "CRdkafkaShims", "Basics", deque, logging]),
+        .module("Base/Kafka", ["CRdkafka", "CRdkafkaShims", "Basics", logging]),
         // What detectors see of a payment, and the names of its features.
         .module("Fraud/Events", ["Basics", "Security"], optimised: .always),
         // The state's records as bytes: keys, shards, digests and writes.
@@ -196,7 +197,7 @@ let package = Package(
             "Files/PaymentTables", ["API", "Tables", "Detection", "Basics", yams]),
         .module(
             "Fraud/Training",
-            ["API", "PaymentTables", "Tables", "Replay", "Detection", "Security", "DiskStore", "Basics", "COpenBLAS"],
+            ["API", "PaymentTables", "Tables", "Replay", "Detection", "Security", "Basics", "COpenBLAS"],
             optimised: .always),
         .module("Fraud/Replay", ["Detection"], optimised: .always),
         .module("Fraud/Generator", ["Detection", "Basics"], optimised: .always),
@@ -209,22 +210,20 @@ let package = Package(
         .module(
             "Store/Ledger",
             [
-                "Raft", "Detection", "Security", "DiskStore", "Basics", "CChecksum", metrics, deque,
+                "Raft", "Detection", "RecordStore", "Security", "DiskStore", "Basics", deque,
                 .product(name: "OrderedCollections", package: "swift-collections"),
             ], optimised: .always),
         .module(
             "Store/LedgerStore",
             [
-                "API", "Ledger", "RaftLog", "Raft", "Replay", "Detection", "Postgres", "Security", "DiskStore",
-                "Basics",
-                "CChecksum", logging,
-                metrics,
+                "API", "Ledger", "RaftLog", "Raft", "Replay", "Detection", "Postgres", "Security", "Basics",
+                "CChecksum", logging, metrics,
             ]),
         .module(
             "Store/Coordinator",
             [
                 "API", "Raft", "RaftLog", "Replica", "LedgerStore", "Ledger", "Detection", "Postgres", "Security",
-                "PeerTransport", "DiskStore", "Basics", deque, logging,
+                "PeerTransport", "Basics", deque, logging,
             ], optimised: .always),
         // Snapshots, scrubbing and repair.
         .module(
@@ -236,8 +235,8 @@ let package = Package(
         .module(
             "Server/KafkaIngest",
             [
-                "API", "Kafka", "Coordinator", "LedgerStore", "Ledger", "Security", "Basics", "PaymentTables", "Tables",
-                "Detection", "CAvro", deque, logging, metrics,
+                "API", "Kafka", "Coordinator", "Ledger", "Security", "Basics", "PaymentTables", "Tables", "Detection",
+                "CAvro", deque, logging, metrics,
             ]),
         // One type for each feature, between the routes and the coordinator.
         .module(
@@ -265,8 +264,7 @@ let package = Package(
             "Store/Backup",
             [
                 "API", "Conversion", "Postgres", "HTTPSClient", "LedgerStore", "Ledger", "RaftLog", "Raft", "Security",
-                "DiskStore", "Basics",
-                "Detection", logging,
+                "DiskStore", "Basics", "Detection", logging,
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
@@ -283,9 +281,9 @@ let package = Package(
         .module(
             "Server/Gateway",
             [
-                "KafkaIngest", "Deliveries", "Kafka", "Services", "Coordinator", "LedgerStore", "Ledger", "Raft",
-                "Detection", "Security", "Basics", "PaymentTables", "Tables", "HTTPSClient", "API", "CAPIDescription",
-                "CConsole", "CZlib", logging,
+                "KafkaIngest", "Deliveries", "Services", "Coordinator", "LedgerStore", "Ledger", "Raft", "Detection",
+                "Security", "Basics", "PaymentTables", "Tables", "HTTPSClient", "API", "CAPIDescription", "CConsole",
+                "CZlib", logging,
                 .product(name: "CoreMetrics", package: "swift-metrics"),
                 .product(name: "HTTPTypes", package: "swift-http-types"),
                 .product(name: "NIOCore", package: "swift-nio"),
@@ -300,15 +298,11 @@ let package = Package(
             [
                 "API", "Gateway", "Deliveries", "KafkaIngest", "Kafka", "Services", "Coordinator", "LedgerStore",
                 "Ledger", "StateTransfer", "CVersion", "CCrashReport", "Backup", "Conversion", "Replica", "Identity",
-                "RaftLog", "CMemoryKeeper",
-                "HTTPSClient", "Postgres", "PeerTransport", "EventLoop", "Raft", "DiskStore", "Basics", "Detection",
-                "Security", "PaymentTables", "Tables", "CMaxMind",
-                logging, metrics,
+                "RaftLog", "CMemoryKeeper", "HTTPSClient", "Postgres", "PeerTransport", "EventLoop", "Raft", "Basics",
+                "Detection", "Security", "PaymentTables", "Tables", "CMaxMind", logging, metrics, signals, yams,
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
-                signals,
-                yams,
             ], optimised: .never),
         // The commands are several modules, so that a build can compile some beside the node and beside each other.
         .module(
@@ -339,8 +333,8 @@ let package = Package(
         .module(
             "CLI/NodeCommands",
             [
-                "ClientCommands", "API", "Node", "Backup", "LedgerStore", "Ledger", "Raft", "Security", "Basics",
-                "CScripts", arguments,
+                "ClientCommands", "API", "Node", "Backup", "Ledger", "Raft", "Tables", "Security", "Basics", "CScripts",
+                arguments,
             ], optimised: .never),
         .module(
             "CLI/BenchCommands",
@@ -355,8 +349,7 @@ let package = Package(
             [
                 "NodeCommands", "DataCommands", "ClientCommands", "API", "Node", "Services", "LedgerStore", "Ledger",
                 "Training", "Generator", "Replay", "Detection", "PaymentTables", "Tables", "Security", "Basics",
-                arguments,
-                signals,
+                arguments, signals,
             ]),
         .module(
             "CLI/Commands",
@@ -421,8 +414,8 @@ let package = Package(
             resources: [.copy("Scenarios")], swiftSettings: settingsOfTests),
         .tests("Base/Basics"),
         .tests("Base/DiskStore", ["Basics"]),
-        .tests("Base/API", ["Basics"]),
-        .tests("Files/Tables", ["PaymentTables", "Detection", "API", "CArchive", "CCompression", "Basics", "CZlib"]),
+        .tests("Base/API"),
+        .tests("Files/Tables", ["PaymentTables", "Detection", "API", "CArchive", "Basics", "CZlib"]),
         .tests(
             "Base/HTTPSClient",
             [
@@ -440,7 +433,7 @@ let package = Package(
         .tests("Consensus/RaftLog", ["Raft", "Basics", logging]),
         .tests("Testing/HistoryChecker"),
         .tests("Testing/RaftSimulator", ["Basics"]),
-        .tests("Testing/LedgerSimulator", ["RaftSimulator", "Coordinator", "Ledger", "Raft", "Basics"]),
+        .tests("Testing/LedgerSimulator", ["RaftSimulator", "Coordinator", "Ledger", "RaftLog", "Raft", "Basics"]),
         .tests("Consensus/Identity", ["Raft", "Basics"]),
         .tests("Consensus/Replica", ["Raft", "Identity", "PeerTransport"]),
         .tests("Fraud/Detection", ["SimulatedStore", "Basics"]),
@@ -453,8 +446,8 @@ let package = Package(
         .tests(
             "Store/Coordinator",
             [
-                "API", "Basics", "Raft", "RaftLog", "Replica", "LedgerStore", "Ledger", "Detection", "Security",
-                "LedgerFixture", "SimulatedStore", "Postgres", logging,
+                "API", "Basics", "Raft", "RaftLog", "LedgerStore", "Ledger", "Detection", "Security", "SimulatedStore",
+                logging,
             ]),
         .tests(
             "Store/StateTransfer",
@@ -465,14 +458,14 @@ let package = Package(
         .tests(
             "Server/Services",
             [
-                "API", "Coordinator", "LedgerStore", "Ledger", "Raft", "Detection", "Postgres", "Security", "Basics",
-                "NodeFixture", "LedgerFixture", "ModelFixture", "PostgresFixture", logging,
+                "API", "Coordinator", "LedgerStore", "Ledger", "RaftLog", "Raft", "Detection", "Postgres", "Security",
+                "Basics", "NodeFixture", "ModelFixture", "PostgresFixture", logging,
             ]),
         .tests(
             "Server/KafkaIngest",
             [
-                "API", "Kafka", "Coordinator", "LedgerStore", "Ledger", "Raft", "Detection", "Security", "Basics",
-                "CRdkafka", "PaymentTables", "Tables", logging,
+                "API", "Kafka", "Coordinator", "Ledger", "Raft", "Detection", "Security", "Basics", "CRdkafka",
+                "PaymentTables", logging,
             ]),
         .tests(
             "Server/Gateway",
@@ -488,8 +481,8 @@ let package = Package(
         .tests(
             "Server/Node",
             [
-                "API", "Basics", "Gateway", "Deliveries", "Kafka", "KafkaIngest", "Raft", "RaftLog", "Replica",
-                "Backup", "Conversion", "LedgerStore", "Ledger", "Detection", "PeerTransport", "PaymentTables", logging,
+                "API", "Basics", "Gateway", "Deliveries", "Services", "Kafka", "KafkaIngest", "Raft", "RaftLog",
+                "Replica", "Conversion", "Ledger", "Detection", "PeerTransport", "PaymentTables", logging,
             ]),
         .tests("Store/Backup", ["Security", "Basics"]),
         .tests("Base/Security", ["Basics", "COpenSSL"]),
@@ -507,7 +500,7 @@ let package = Package(
             [
                 "NodeCommands", "BenchCommands", "TrainingCommands", "KafkaCommands", "DataCommands", "ClientCommands",
                 "API", "HTTPSClient", "Kafka", "Node", "Raft", "PaymentTables", "Tables", "Training", "Generator",
-                "Detection", arguments,
+                "Detection", "Basics", arguments,
                 .product(name: "NIOCore", package: "swift-nio"),
             ]),
         .tests(
@@ -538,7 +531,7 @@ let package = Package(
 )
 
 // SwiftPM compiles a module again only when a module that it names has changed. But its code also depends on the sizes of
-// types from further below, so a build after an edit there would crash. Therefore each target names all that are below it.
+// types from further below, so a build after an edit there would crash. So each target gets all that are below it.
 let ownDependencies: [String: [String]] = Dictionary(
     uniqueKeysWithValues: package.targets.map { target in
         (target.name, target.dependencies.compactMap { if case .byNameItem(let name, _) = $0 { name } else { nil } })
