@@ -2,7 +2,7 @@
 import Foundation
 import PackageDescription
 
-/// Debian and Ubuntu have libbacktrace in GCC's libraries, which every Swift toolchain needs. Other systems may lack it.
+/// Debian and Ubuntu have libbacktrace in GCC's libraries, which every Swift toolchain needs. Others may lack it.
 let hasLibbacktrace = FileManager.default.fileExists(atPath: "/etc/debian_version")
 
 let strict: [SwiftSetting] = [
@@ -160,19 +160,14 @@ let package = Package(
             linkerSettings: hasLibbacktrace ? [.linkedLibrary("backtrace")] : []),
         .shim("COpenSSLShims", ["COpenSSL"]),
         .shim("CRdkafkaShims", ["CRdkafka"]),
+        // The files inside the program: openapi.yaml, the console, the scripts of cluster/, the default model, VERSION.
+        .shim("CEmbeddedFiles"),
 
         // From the bottom of the house to the top: a module imports only modules above its own line. Each target lists
         // what its sources import, and the loop at the end of this file adds the indirect dependencies.
         .module("Base/Basics", optimised: .always),
-        // What clients send and get. The C target embeds openapi.yaml, which the gateway serves, into the program.
+        // What clients send and get.
         .module("Base/API", ["Basics"], exclude: ["openapi.yaml"], optimised: .never),
-        .shim("CAPIDescription"),
-        // The files of the console, in the same way.
-        .shim("CConsole"),
-        // And the scripts of cluster/ with the model that ships, for `redoubt demo` and `redoubt setup`.
-        .shim("CScripts"),
-        // And the file VERSION.
-        .shim("CVersion"),
         .module("Files/Tables", ["Basics", "CArchive", "CCompression", "CExpat", "CZlib"], optimised: .always),
         .module("Consensus/Raft", optimised: .always),
         .module("Base/EventLoop", ["CLibuv"]),
@@ -282,8 +277,8 @@ let package = Package(
             "Server/Gateway",
             [
                 "KafkaIngest", "Deliveries", "Services", "Coordinator", "LedgerStore", "Ledger", "Raft", "Detection",
-                "Security", "Basics", "PaymentTables", "Tables", "HTTPSClient", "API", "CAPIDescription", "CConsole",
-                "CZlib", logging,
+                "Security", "Basics", "PaymentTables", "Tables", "HTTPSClient", "API", "CEmbeddedFiles", "CZlib",
+                logging,
                 .product(name: "CoreMetrics", package: "swift-metrics"),
                 .product(name: "HTTPTypes", package: "swift-http-types"),
                 .product(name: "NIOCore", package: "swift-nio"),
@@ -297,9 +292,10 @@ let package = Package(
             "Server/Node",
             [
                 "API", "Gateway", "Deliveries", "KafkaIngest", "Kafka", "Services", "Coordinator", "LedgerStore",
-                "Ledger", "StateTransfer", "CVersion", "CCrashReport", "Backup", "Conversion", "Replica", "Identity",
-                "RaftLog", "CMemoryKeeper", "HTTPSClient", "Postgres", "PeerTransport", "EventLoop", "Raft", "Basics",
-                "Detection", "Security", "PaymentTables", "Tables", "CMaxMind", logging, metrics, signals, yams,
+                "Ledger", "StateTransfer", "CEmbeddedFiles", "CCrashReport", "Backup", "Conversion", "Replica",
+                "Identity", "RaftLog", "CMemoryKeeper", "HTTPSClient", "Postgres", "PeerTransport", "EventLoop", "Raft",
+                "Basics", "Detection", "Security", "PaymentTables", "Tables", "CMaxMind", logging, metrics, signals,
+                yams,
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
@@ -309,8 +305,7 @@ let package = Package(
             "CLI/ClientCommands",
             [
                 "API", "HTTPSClient", "PaymentTables", "Tables", "Detection", "Security", "Basics", "CArchive",
-                "CScripts",
-                arguments,
+                "CEmbeddedFiles", arguments,
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
@@ -333,8 +328,8 @@ let package = Package(
         .module(
             "CLI/NodeCommands",
             [
-                "ClientCommands", "API", "Node", "Backup", "Ledger", "Raft", "Tables", "Security", "Basics", "CScripts",
-                arguments,
+                "ClientCommands", "API", "Node", "Backup", "Ledger", "Raft", "Tables", "Security", "Basics",
+                "CEmbeddedFiles", arguments,
             ], optimised: .never),
         .module(
             "CLI/BenchCommands",
@@ -531,7 +526,7 @@ let package = Package(
 )
 
 // SwiftPM compiles a module again only when a module that it names has changed. But its code also depends on the sizes of
-// types from further below, so a build after an edit there would crash. So each target gets all that are below it.
+// types from further below, so a build after an edit there would crash. Therefore each target gets all below it.
 let ownDependencies: [String: [String]] = Dictionary(
     uniqueKeysWithValues: package.targets.map { target in
         (target.name, target.dependencies.compactMap { if case .byNameItem(let name, _) = $0 { name } else { nil } })

@@ -23,14 +23,11 @@ IMPORT = re.compile(
 )
 # Such tests read pages, examples or models, which belong to no module.
 READS_FILES = re.compile(r"\brepositoryRoot\b|#filePath")
-# What a target depends on without an import: C targets put these files into the program, and ReleasedTests compares
-# the interfaces that they define with those of the releases.
+# What a target depends on without an import: CEmbeddedFiles puts its files into the program, and ReleasedTests
+# compares the interfaces that the listed sources define with those of the releases.
 OTHER_INPUTS = {
     "ReleasedTests": ("Sources/Base/API/", "Sources/Server/", "Sources/CLI/", "Sources/Testing/redoubt-"),
-    "CAPIDescription": ("Sources/Base/API/openapi.yaml",),
-    "CConsole": ("console/",),
-    "CScripts": ("cluster/",),
-    "CVersion": ("VERSION",),
+    "CEmbeddedFiles": ("Sources/Base/API/openapi.yaml", "console/", "cluster/", "VERSION"),
 }
 
 

@@ -19,7 +19,7 @@ TREE = {
     "console/app.js": "",
     "Sources/Base/Basics/Bytes.swift": "",
     "Sources/Fraud/Detection/Rules/Rule.swift": "public import Basics",
-    "Sources/Server/Gateway/Gateway.swift": "import CConsole\npackage import Detection",
+    "Sources/Server/Gateway/Gateway.swift": "import CEmbeddedFiles\npackage import Detection",
     "Tests/Support/Fixture/Fixture.swift": "import Detection",
     "Tests/Base/BasicsTests/BytesTests.swift": "import Basics",
     "Tests/Fraud/DetectionTests/PageTests.swift": "import Detection\nlet page = repositoryRoot",

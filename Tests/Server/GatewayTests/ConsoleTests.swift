@@ -19,7 +19,7 @@ struct ConsoleTests {
                 let content = try Data(contentsOf: URL(filePath: "\(Self.folder)/\(name)"))
                 bytes += content.count
                 let response = try await gateway.request("GET", "/console/\(name)", token: .none)
-                #expect(response.status == 200, "\(name) has no line in Sources/C/CConsole/files.h")
+                #expect(response.status == 200, "\(name) has no line in Sources/C/CEmbeddedFiles/console_files.h")
                 #expect(response.body == [UInt8](content), "\(name)")
                 let type = ["html": "text/html", "css": "text/css", "js": "text/javascript", "svg": "image/svg+xml"]
                 let expected = try #require(type[URL(filePath: name).pathExtension], "\(name)")

@@ -1,11 +1,11 @@
-#include "CScripts.h"
+#include "CEmbeddedFiles.h"
 
 #pragma clang diagnostic ignored "-Wc23-extensions"
 
 const char *const *redoubt_script_paths(void) {
     static const char *const paths[] = {
 #define FILE(path) #path limit(0) if_empty(#path, )
-#include "files.h"
+#include "script_files.h"
 #undef FILE
         NULL};
     return paths;
@@ -14,7 +14,7 @@ const char *const *redoubt_script_paths(void) {
 const char *redoubt_script_contents(void) {
     static const char contents[] = {
 #define FILE(path) #path suffix(, 0, ) if_empty(0, )
-#include "files.h"
+#include "script_files.h"
 #undef FILE
         0};
     return contents;

@@ -1,10 +1,10 @@
-#include "CVersion.h"
+#include "CEmbeddedFiles.h"
 
 #pragma clang diagnostic ignored "-Wc23-extensions"
 
-const char *redoubt_version(void) {
+const char *redoubt_openapi(void) {
     static const char text[] = {
-#embed "../../../VERSION" suffix(, 0)
+#embed "../../Base/API/openapi.yaml" suffix(, 0)
     };
     return text;
 }
