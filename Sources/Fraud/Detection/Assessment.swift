@@ -18,7 +18,7 @@ public struct Assessment: Sendable, Equatable {
     /// Nil if the payment did not compete for an alert budget.
     public let choice: AlertChoice?
     public let fired: FiredRules
-    /// From version 0.4 on.
+    /// The model's own inputs for which this payment had no value. Empty if no model scored it.
     public let missingInputs: MissingInputs
 
     /// The score of each engine.
@@ -61,7 +61,7 @@ public struct Assessment: Sendable, Equatable {
 extension Assessment {
     /// The reasons as a JSON array of objects with "code", "text" and "points".
     public var reasonsJSON: [UInt8] {
-        var json = JSONWriter(capacity: reasons.count * 160)
+        var json = JSONWriter(capacity: reasons.count * Self.usualReasonBytes)
         json.array(reasons) { json, reason in
             json.object {
                 $0.field("code", reason.code)
@@ -73,6 +73,10 @@ extension Assessment {
         return json.bytes
     }
 
+    /// The room that is reserved for the JSON of each reason.
+    private static let usualReasonBytes = 160
+
+    /// The JSON for points from 0 to 1, indexed by their thousandths, so that no payment has to format a number.
     private static let thousandths: [[UInt8]] = (0...1000).map { Array(text(ofThousandths: $0).utf8) }
 
     /// Up to three decimals without trailing zeros: "0.4", "0", "1".

@@ -1,9 +1,9 @@
 import Events
 
-/// What rules and scores ask for, and the table that makes one ruling of it. docs/analyse/rules.md prints the table.
+/// What rules and scores ask for, and the table that makes one ruling of them. docs/analyse/rules.md prints the table.
 ///
-/// A decision answers two questions: what the application does, and whether a person looks. Each demand can only make an
-/// answer stricter, so a further rule never weakens protection unless it approves.
+/// A decision answers two questions: what the application does, and whether a person looks. Each demand can only make
+/// an answer stricter, so a further rule never weakens protection unless it approves.
 struct Demands: Equatable {
     var block = false
     var challenge = false

@@ -21,36 +21,39 @@ public struct BacktestVerdict: Sendable, Equatable {
 /// The caller judges the payments, with the engine for live payments. Verdicts depend only on their context, so a
 /// candidate that equals the rules of the time makes the same decisions.
 public struct Backtest: Sendable {
-    /// Days with their own counts. Payments of further days count only in the totals.
+    /// The most days that get their own counts. Payments of further days count only in the totals.
     public static let maximumDays = 400
-    /// Examples of each change of decision.
+    /// The most examples that are kept for each change of decision.
     public static let examplesPerChange = 10
 
-    /// Rules with their own counts if no candidate is given.
+    /// The most rules that get their own counts if no candidate is given.
     public static let maximumRules = 2 * RuleProgram.maximumRules
 
-    private var positions: [String: Int] = [:]
-    private let takesAnyRule: Bool
+    /// The index in `totals.rules` for each rule's id.
+    private var ruleIndexes: [String: Int] = [:]
+    /// Without a candidate, a rule is added to the report when it first fires.
+    private let collectsRules: Bool
     private var totals: BacktestReport
-    private var dayPositions: [Int64: Int] = [:]
+    /// The index in `totals.days` for each day since 1970.
+    private var dayIndexes: [Int64: Int] = [:]
 
     /// - Parameter rules: the candidate; nil: the rules of the time, which are collected as they fire.
     public init(rules candidate: RuleProgram?) {
         let rules = candidate?.rules ?? []
-        for (position, rule) in rules.enumerated() { positions[rule.id] = position }
-        takesAnyRule = candidate == nil
+        for (index, rule) in rules.enumerated() { ruleIndexes[rule.id] = index }
+        collectsRules = candidate == nil
         totals = BacktestReport(
             fingerprint: candidate?.fingerprint ?? "",
             rules: rules.map { BacktestReport.Rule(id: $0.id, mode: $0.mode, hits: 0) })
     }
 
-    /// Counts one payment's verdict; `stored` is the decision of the time. Not for times before 1970.
+    /// Counts one payment's verdict; `stored` is the decision of the time. The time must not be before 1970.
     public mutating func note(
         _ verdict: BacktestVerdict, stored: Decision, id: String, atMicroseconds: Int64
     ) {
         totals.payments += 1
         totals.overlap[Int(stored.rawValue)][Int(verdict.decision.rawValue)] += 1
-        let day = dayPosition(atMicroseconds / 86_400_000_000)
+        let day = dayIndex(atMicroseconds / Limits.dayMicroseconds)
         if let day {
             totals.days[day].payments += 1
             totals.days[day].decisions[Int(verdict.decision.rawValue)] += 1
@@ -59,7 +62,7 @@ public struct Backtest: Sendable {
         }
         for rule in verdict.fired { count(rule, .live, day) }
         for rule in verdict.inShadow { count(rule, .shadow, day) }
-        if stored != verdict.decision { noteExample(id, stored, verdict) }
+        if stored != verdict.decision { addExample(id, stored, verdict) }
     }
 
     public mutating func note(_ assessment: Assessment, stored: Decision, id: String, atMicroseconds: Int64) {
@@ -77,37 +80,38 @@ public struct Backtest: Sendable {
     }
 
     private mutating func count(_ rule: String, _ mode: RuleMode, _ day: Int?) {
-        guard let position = position(of: rule, mode) else { return }
-        totals.rules[position].hits += 1
+        guard let index = ruleIndex(of: rule, mode) else { return }
+        totals.rules[index].hits += 1
         guard let day else { return }
-        totals.days[day].makeRoom(for: position + 1)
-        totals.days[day].hits[position] += 1
+        totals.days[day].makeRoom(for: index + 1)
+        totals.days[day].hits[index] += 1
     }
 
-    private mutating func position(of rule: String, _ mode: RuleMode) -> Int? {
-        if let known = positions[rule] { return known }
-        guard takesAnyRule, Ruling.Note(rawValue: rule) == nil, !RuleProgram.isReserved(rule),
+    /// Nil for a code that names no rule of the report, such as a reason of the model.
+    private mutating func ruleIndex(of rule: String, _ mode: RuleMode) -> Int? {
+        if let known = ruleIndexes[rule] { return known }
+        guard collectsRules, Ruling.Note(rawValue: rule) == nil, !RuleProgram.isReserved(rule),
             !RuleProgram.laterReasons.contains(rule),
             totals.rules.count < Self.maximumRules
         else { return nil }
-        positions[rule] = totals.rules.count
+        ruleIndexes[rule] = totals.rules.count
         totals.rules.append(BacktestReport.Rule(id: rule, mode: mode, hits: 0))
         return totals.rules.count - 1
     }
 
-    private mutating func noteExample(_ identifier: String, _ then: Decision, _ verdict: BacktestVerdict) {
+    private mutating func addExample(_ identifier: String, _ then: Decision, _ verdict: BacktestVerdict) {
         let alike = totals.examples.count { $0.then == then && $0.now == verdict.decision }
         guard alike < Self.examplesPerChange else { return }
         totals.examples.append(
             BacktestReport.Example(
                 identifier: identifier, then: then, now: verdict.decision,
-                fired: (verdict.fired + verdict.inShadow).filter { positions[$0] != nil }))
+                fired: (verdict.fired + verdict.inShadow).filter { ruleIndexes[$0] != nil }))
     }
 
-    private mutating func dayPosition(_ day: Int64) -> Int? {
-        if let known = dayPositions[day] { return known }
+    private mutating func dayIndex(_ day: Int64) -> Int? {
+        if let known = dayIndexes[day] { return known }
         guard totals.days.count < Self.maximumDays else { return nil }
-        dayPositions[day] = totals.days.count
+        dayIndexes[day] = totals.days.count
         totals.days.append(BacktestReport.Day(day: day))
         return totals.days.count - 1
     }
@@ -127,7 +131,7 @@ public struct BacktestReport: Sendable, Equatable {
         public internal(set) var payments: UInt64 = 0
         /// The candidate's decisions, by `Decision.rawValue`.
         public internal(set) var decisions: [UInt64]
-        /// One for each of `rules`, in their order.
+        /// The hits of each of the report's `rules`, in their order.
         public internal(set) var hits: [UInt64] = []
 
         init(day: Int64) {
@@ -154,7 +158,7 @@ public struct BacktestReport: Sendable, Equatable {
     public internal(set) var payments: UInt64 = 0
     /// Payments of days beyond `Backtest.maximumDays`. They count everywhere except in `days`.
     public internal(set) var paymentsOfFurtherDays: UInt64 = 0
-    /// In the order of the text, or without a candidate in the order of their first hits.
+    /// The rules, in the order of the text, or without a candidate in the order of their first hits.
     public internal(set) var rules: [Rule]
     /// Sorted by day.
     public internal(set) var days: [Day] = []
@@ -170,6 +174,6 @@ public struct BacktestReport: Sendable, Equatable {
         overlap = Array(repeating: Array(repeating: 0, count: count), count: count)
     }
 
-    /// Payments with the same decision.
+    /// The number of payments that the candidate decides as they were decided at the time.
     public var agreements: UInt64 { Decision.allCases.reduce(0) { $0 + overlap[Int($1.rawValue)][Int($1.rawValue)] } }
 }

@@ -3,7 +3,9 @@ import Rules
 
 /// Sorts the payments of a backtest by what the candidate, and each rule in question, would have done to them.
 ///
-/// Payments wait for their labels, which the caller looks up for many at once.
+/// A group counts its payments by their labels, and looking labels up one at a time would be slow. So a payment is
+/// first queued with the groups that it belongs to. The caller settles the queue from time to time, and once more at
+/// the end, with the labels of all queued payments.
 public struct BacktestEffects: Sendable {
     /// How a payment was decided at its time.
     public struct Past: Sendable {
@@ -14,8 +16,11 @@ public struct BacktestEffects: Sendable {
         let rules: RuleProgram
 
         public init(id: UInt128, atMicroseconds: Int64, decision: Decision, score: Float, rules: RuleProgram) {
-            (self.id, self.atMicroseconds) = (id, atMicroseconds)
-            (self.decision, self.score, self.rules) = (decision, score, rules)
+            self.id = id
+            self.atMicroseconds = atMicroseconds
+            self.decision = decision
+            self.score = score
+            self.rules = rules
         }
     }
 
@@ -24,43 +29,54 @@ public struct BacktestEffects: Sendable {
         let rule: String?
     }
 
-    /// Those of the whole change, then those of each rule.
+    /// Two scores of a payment count as equal if they differ by at most this share of the larger tested. Blocked
+    /// payments update no profile, so a new block moves the scores of other payments a little.
+    private static let scoreTolerance: Float = 0.1
+
+    /// The groups of the whole change, followed by the groups of each rule.
     public private(set) var groups: [BacktestGroup] = []
-    /// From the earliest payment to the latest, in microseconds.
+    /// The time from the earliest payment to the latest, in microseconds.
     public private(set) var period: ClosedRange<Int64>?
     public private(set) var alertsBefore: UInt64 = 0
     public private(set) var alertsAfter: UInt64 = 0
 
     private let candidate: RuleProgram?
+    /// Whether the candidate changes or removes an active rule that approves.
     private let changesApprovals: Bool
-    private var places: [Key: Int] = [:]
-    private var waiting: [(place: Int, payment: BacktestGroup.Payment)] = []
+    /// The index in `groups` for each effect and rule that has a group.
+    private var groupIndexes: [Key: Int] = [:]
+    /// The payments that wait for their labels, once for each of their groups.
+    private var queued: [(groupIndex: Int, payment: BacktestGroup.Payment)] = []
 
     /// - Parameter candidate: nil for the rules of the time.
     public init(candidate: RuleProgram?, rules: [BacktestedRule]) {
         self.candidate = candidate
         changesApprovals = rules.contains { $0.approved && $0.change != .unchanged }
-        open([.stopped, .released, .switched, .budgetStopped, .budgetReleased, .approved], of: nil)
-        for one in rules {
-            if one.change != .removed { open([.fired], of: one) }
+        addGroups([.stopped, .released, .switched, .budgetStopped, .budgetReleased, .approved], of: nil)
+        for tested in rules {
+            if tested.change != .removed { addGroups([.fired], of: tested) }
             // What points would do depends on the model and the budget, which see only live rules.
-            if one.rule.mode == .live || one.rule.decision != nil { open([.stopped, .released], of: one) }
+            if tested.rule.mode == .live || tested.rule.decision != nil {
+                addGroups([.stopped, .released], of: tested)
+            }
         }
     }
 
-    private mutating func open(_ effects: [BacktestGroup.Effect], of rule: BacktestedRule?) {
+    private mutating func addGroups(_ effects: [BacktestGroup.Effect], of rule: BacktestedRule?) {
         for effect in effects {
-            places[Key(effect: effect, rule: rule?.rule.id)] = groups.count
+            groupIndexes[Key(effect: effect, rule: rule?.rule.id)] = groups.count
             groups.append(BacktestGroup(effect, of: rule))
         }
     }
 
-    /// The length of the period, and at least 1.
+    /// The length of the period in days, but at least 1.
     public var days: Double {
         guard let period else { return 1 }
-        return max(1, Double(period.upperBound - period.lowerBound) / 86_400e6)
+        return max(1, Double(period.upperBound - period.lowerBound) / Double(Limits.dayMicroseconds))
     }
 
+    /// Compares the candidate's assessment of a payment with the decision of the time, and queues it for its groups.
+    ///
     /// - Parameter reasons: the codes of the stored reasons. Only some changed decisions need them.
     public mutating func note(
         _ now: Assessment, of event: PaymentEvent, _ then: Past, reasons: () throws -> [String]
@@ -74,60 +90,65 @@ public struct BacktestEffects: Sendable {
             id: then.id, decision: now.decision, currency: event.currency, exponent: event.minorUnitExponent,
             units: event.amountMinor, euros: event.amountEuros)
         let wasApproved = then.decision == .approve
-        if wasApproved { add(payment, .approved) }
+        if wasApproved { enqueue(payment, .approved) }
         let fired = now.fired.rules(of: candidate ?? then.rules)
         let live = fired.filter { $0.mode == .live }
         let effect: BacktestGroup.Effect = wasApproved ? .stopped : .released
+        // The ids of the rules that have changed whether the payment is approved.
         var causes = Set<String>()
         if wasApproved != (now.decision == .approve) {
             var codes: [String] = []
             if !wasApproved || now.choice != nil || changesApprovals { codes = try reasons() }
             let before = then.rules.rules.filter { codes.contains($0.id) }
-            if isOfBudget(now, live, then, before) {
-                add(payment, wasApproved ? .budgetStopped : .budgetReleased)
+            if isChangedByBudgetAlone(now, live, then, before) {
+                enqueue(payment, wasApproved ? .budgetStopped : .budgetReleased)
             } else {
-                add(payment, effect)
-                // Rules that push this way now, and those that pushed the other way then.
+                enqueue(payment, effect)
+                // The causes are the rules that push this way now, and the rules that pushed the other way then.
                 for rule in live where (rule.decision == .approve) != wasApproved { causes.insert(rule.id) }
                 for rule in before where (rule.decision == .approve) == wasApproved {
                     if !live.contains(where: rule.acts(like:)) { causes.insert(rule.id) }
                 }
-                for rule in causes { add(payment, effect, of: rule) }
+                for rule in causes { enqueue(payment, effect, of: rule) }
             }
         } else if now.decision != then.decision {
-            add(payment, .switched)
+            enqueue(payment, .switched)
         }
+        // A rule in shadow has not affected the decision, so its groups get the decision that it would have made.
         for rule in fired {
-            var own = payment
-            let isOverruled =
-                now.reasons.contains(where: \.isOfBlock) || rule.yields(to: live, in: candidate ?? then.rules)
-            if rule.mode == .shadow, let decision = rule.decision, !isOverruled {
-                own.decision = decision
+            var byRule = payment
+            let hasNoEffect =
+                now.reasons.contains(where: \.isOfBlock) || rule.isOverruled(by: live, in: candidate ?? then.rules)
+            if rule.mode == .shadow, let decision = rule.decision, !hasNoEffect {
+                byRule.decision = decision
                 // A rule leaves the model's block as it is, unless it approves.
                 if (candidate ?? then.rules).language == .current, decision != .approve, now.decision == .block {
-                    own.decision = .block
+                    byRule.decision = .block
                 }
-                if wasApproved != (decision == .approve), !causes.contains(rule.id) { add(own, effect, of: rule.id) }
+                if wasApproved != (decision == .approve), !causes.contains(rule.id) {
+                    enqueue(byRule, effect, of: rule.id)
+                }
             }
-            add(own, .fired, of: rule.id)
+            enqueue(byRule, .fired, of: rule.id)
         }
     }
 
-    /// Counts the payments that wait. Until then they are in no group.
+    /// Adds the queued payments to their groups. Until then they are in no group.
     public mutating func settle(labels: ([UInt128]) throws -> [UInt128: Verdict]) rethrows {
-        guard !waiting.isEmpty else { return }
-        let known = try labels(Set(waiting.map(\.payment.id)).sorted())
-        for (place, payment) in waiting { groups[place].add(payment, known[payment.id]) }
-        waiting.removeAll(keepingCapacity: true)
+        guard !queued.isEmpty else { return }
+        let known = try labels(Set(queued.map(\.payment.id)).sorted())
+        for (groupIndex, payment) in queued { groups[groupIndex].add(payment, known[payment.id]) }
+        queued.removeAll(keepingCapacity: true)
     }
 
-    private mutating func add(_ payment: BacktestGroup.Payment, _ effect: BacktestGroup.Effect, of rule: String? = nil)
-    {
-        if let place = places[Key(effect: effect, rule: rule)] { waiting.append((place, payment)) }
+    private mutating func enqueue(
+        _ payment: BacktestGroup.Payment, _ effect: BacktestGroup.Effect, of rule: String? = nil
+    ) {
+        if let groupIndex = groupIndexes[Key(effect: effect, rule: rule)] { queued.append((groupIndex, payment)) }
     }
 
-    /// Whether the payment competed for the budget both times, and on the same footing.
-    private func isOfBudget(
+    /// Whether the payment competed for the budget both times, with the same rules fired and about the same score.
+    private func isChangedByBudgetAlone(
         _ now: Assessment, _ live: [RuleDescription], _ then: Past, _ before: [RuleDescription]
     ) -> Bool {
         guard now.choice != nil, then.decision == .approve || then.decision == .review, live.count == before.count,
@@ -138,8 +159,7 @@ public struct BacktestEffects: Sendable {
         guard (points >= then.rules.blockPoints) == (points >= (candidate ?? then.rules).blockPoints) else {
             return false
         }
-        // Blocked payments teach no profile, so a new block moves the scores of others a little.
-        return abs(now.score - then.score) <= 0.1 * max(now.score, then.score)
+        return abs(now.score - then.score) <= Self.scoreTolerance * max(now.score, then.score)
     }
 }
 
@@ -148,7 +168,8 @@ extension RuleDescription {
         id == other.id && points == other.points && decision == other.decision && priority == other.priority
     }
 
-    fileprivate func yields(to others: [Self], in program: RuleProgram) -> Bool {
+    /// Whether the decision would differ from this rule's if it fired together with the others.
+    fileprivate func isOverruled(by others: [Self], in program: RuleProgram) -> Bool {
         var outcome = RuleOutcome()
         outcome.language = program.language
         for rule in others + [self] { outcome.add(rule.decision, priority: rule.priority) }

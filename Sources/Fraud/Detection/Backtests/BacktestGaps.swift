@@ -10,6 +10,7 @@ public struct BacktestGaps: Sendable {
     /// The fields that no payment has had so far.
     private var absentFields: [DeclaredField]
     private var payments = 0
+    /// The number of payments that a model would score, but that came while none was active.
     private var withoutModel = 0
     /// What differed from today, and for how many payments.
     private var differences: [String: Int] = [:]
@@ -55,9 +56,12 @@ public struct BacktestGaps: Sendable {
         return found
     }
 
+    /// A sentence for each gap, for the backtest's report.
     public var sentences: [String] {
         guard payments > 0 else { return [] }
-        var all = differences.sorted { $0.key < $1.key }.map { "For \($1) of \(payments) payments \($0)." }
+        var all = differences.sorted { $0.key < $1.key }.map { difference, count in
+            "For \(count) of \(payments) payments \(difference)."
+        }
         for name in listNames {
             if let list = today[name], list.kind != candidate.lists[name] {
                 all.append("The list \(name) has another kind than the rules declare, so it matches nothing.")

@@ -3,16 +3,16 @@ import Events
 /// The payments on which a backtest has one effect, by their labels.
 public struct BacktestGroup: Sendable {
     public enum Effect: String, Sendable {
-        /// Approved then, and not now.
+        /// The payment was approved then, and is not now.
         case stopped
-        /// Approved now, and not then.
+        /// The payment is approved now, and was not then.
         case released
-        /// Stopped both times, in different ways.
+        /// The payment is stopped both times, in different ways.
         case switched
         /// The alert budget alone has chosen otherwise.
         case budgetStopped = "budget_stopped"
         case budgetReleased = "budget_released"
-        /// Approved then, whatever happens now.
+        /// The payment was approved then, whatever happens now.
         case approved
         /// The rule fires, whatever is decided.
         case fired
@@ -20,7 +20,7 @@ public struct BacktestGroup: Sendable {
 
     public struct Payment: Sendable {
         public let id: UInt128
-        /// The candidate's, or what a rule in shadow would make of it.
+        /// The candidate's decision, or the one that a rule in shadow would make.
         public internal(set) var decision: Decision
         let currency: CurrencyTag
         let exponent: UInt8
@@ -32,9 +32,10 @@ public struct BacktestGroup: Sendable {
         public static let maximumListed = 100
 
         public private(set) var payments: UInt64 = 0
-        /// At the engine's fixed rates.
+        /// The sum of the amounts, at the engine's fixed rates.
         public private(set) var euros = 0.0
         private var sums: [CurrencyTag: (units: UInt128, exponent: UInt8)] = [:]
+        /// Includes the `maximumListed` largest payments. It is cut back to those whenever it has twice as many.
         private var kept: [Payment] = []
 
         /// The largest payments, the largest first.
@@ -67,7 +68,10 @@ public struct BacktestGroup: Sendable {
     public private(set) var legitimate = Tally()
     public private(set) var unlabelled = Tally()
 
-    init(_ effect: Effect, of rule: BacktestedRule?) { (self.effect, self.rule) = (effect, rule) }
+    init(_ effect: Effect, of rule: BacktestedRule?) {
+        self.effect = effect
+        self.rule = rule
+    }
 
     /// "stopped", or for a rule "night.stopped".
     public var id: String { rule.map { "\($0.rule.id).\(effect.rawValue)" } ?? effect.rawValue }

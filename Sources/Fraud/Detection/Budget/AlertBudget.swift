@@ -3,7 +3,7 @@ import Events
 
 /// How many alerts a team can work.
 public enum AlertLimit: Sendable, Equatable {
-    /// Of a thousand payments.
+    /// So many alerts for each thousand payments.
     case perThousand(Float)
     case perDay(Float)
 
@@ -21,17 +21,23 @@ public enum AlertLimit: Sendable, Equatable {
 
 /// Chooses doubtful payments for review: those with the highest ranks, and not more than a team can work.
 ///
-/// A payment is chosen if the share of recent payments that ranked at least as high is within the budget. What was chosen
-/// too much is made up for within the next payments. Equal payments lead to equal choices on every node.
+/// A payment must be decided at once, before the day's other payments are known. So the budget keeps the distribution
+/// of recent ranks, and chooses a payment if the share of those that were at least as high is within the allowed rate.
+/// A balance corrects the errors of that estimate: each competing payment adds the rate to it, and each chosen one
+/// subtracts 1. A positive balance widens the share that is chosen, and a negative one narrows it.
+///
+/// The budget is replicated state. The leader decides with `choose`, and recording its choices in the same order leads
+/// to an equal budget on every node.
 public struct AlertBudget: Sendable, Equatable {
-    /// The circumstances of one payment.
+    /// The terms on which one payment competes.
     public struct Turn: Sendable {
         fileprivate let limit: AlertLimit
         fileprivate let time: Int64
+        /// The payment occurred more than a day before it was accepted.
         fileprivate let isLate: Bool
         let ranking: AlertRanking
 
-        /// - Parameter time: when it counts as accepted.
+        /// - Parameter time: when the payment counts as accepted, in microseconds since 1970.
         public init(
             _ limit: AlertLimit, at time: Int64, occurredAt: Int64? = nil,
             ranking: AlertRanking = .standard
@@ -44,98 +50,123 @@ public struct AlertBudget: Sendable, Equatable {
     }
 
     private var scores = ScoreDistribution()
-    /// The one by which `scores` are ranked.
+    /// The ranking that all ranks in `scores` come from.
     package var ranking = AlertRanking.probability
     public private(set) var volume = DailyVolume()
-    /// Alerts that the payments so far allowed, less those that were made. Old payments have a balance of their own.
+    /// The alerts that the payments so far allowed, less those that were made. It stays within ±`largestBalance`.
     private var balance: Float = 0
+    /// The same for old payments (see `isOld`), so that they don't use up today's alerts.
     private var oldBalance: Float = 0
 
     /// How fast the budget catches up: one alert too few makes the next about 1.3 times as likely.
     private static let correction: Float = 0.36
     /// The most alerts that are saved up, or overdrawn.
     private static let largestBalance: Float = 8
+    /// One in so many alerts is a random sample. Only samples show the cluster what its engine misses.
+    private static let alertsPerSample: Float = 50
+    /// A payment is an outlier if at most this share of the payments ranks as high, and at most half the allowed rate.
+    private static let largestOutlierShare: Float = 0.01
 
     public init() {}
 
-    /// Another model scores from now on.
-    /// - Parameter trial: what is known of its scores; nil: nothing.
+    /// Replaces the distribution of ranks, because another model scores from now on.
+    /// - Parameter trial: the budget that has seen the new model's scores, or nil if there is none.
     public mutating func changeModel(to trial: AlertBudget?) {
         scores = trial?.scores ?? ScoreDistribution()
         ranking = trial?.ranking ?? ranking
     }
 
-    /// Ranks of the other ranking say nothing about the next payments.
+    /// Forgets the distribution when the ranking changes, because ranks of two rankings can't be compared.
     private mutating func adopt(_ new: AlertRanking) {
         guard new != ranking else { return }
         ranking = new
         scores = ScoreDistribution()
     }
 
-    /// - Parameter draw: a random number of the payment's own, 0..<1. One alert in 50 depends on it alone: only so the
-    ///   cluster learns what its engine misses.
+    /// Decides whether a competing payment is reviewed, and records that choice.
+    ///
+    /// - Parameter draw: the payment's random number, 0..<1. It decides whether the payment is a sample.
     package mutating func choose(_ rank: AlertRank, _ suspicion: Suspicion = .doubtful, draw: Float = 1, _ turn: Turn)
         -> (choice: AlertChoice, isSample: Bool)
     {
         adopt(turn.ranking)
         let rate = rate(turn)
+        // The balance if this payment is not chosen.
         let room = (isOld(turn) ? oldBalance : balance) + rate
         var isAmongHighest: Bool {
-            scores.holds(rank, within: rate * Mathematics.exp2(Self.correction * room), own: 0)
+            scores.isAtTop(rank, share: rate * Mathematics.exp2(Self.correction * room), ownWeight: 0)
         }
-        var standsOut: Bool { scores.holds(rank, within: min(rate / 2, 0.01), own: 1) }
+        var isOutlier: Bool { scores.isAtTop(rank, share: min(rate / 2, Self.largestOutlierShare), ownWeight: 1) }
         var outcome = AlertChoice.Outcome.approved
         let hasRoom = rate > 0 && room - 1 >= -Self.largestBalance
+        // Samples follow the alerts that are really chosen, so a budget that is not used draws few.
         let isSample =
-            draw < rate / 50 && hasRoom && suspicion != .clear
-            && draw * 50 * Float(volume.payments) < Float(volume.total(.chosen))
+            draw < rate / Self.alertsPerSample && hasRoom && suspicion != .clear
+            && draw * Self.alertsPerSample * Float(volume.payments) < Float(volume.total(.chosen))
         switch suspicion {
         case .ordinary: break
         case .faint where turn.ranking == .expectedLoss:
-            if hasRoom, isAmongHighest, standsOut || isContested { outcome = .chosen }
-        case .faint: if room >= 1, standsOut { outcome = .chosen }
+            if hasRoom, isAmongHighest, isOutlier || isContested { outcome = .chosen }
+        case .faint:
+            if room >= 1, isOutlier { outcome = .chosen }
         case .doubtful:
+            // A balance that is nearly full can't be saved up further, so any doubtful payment is chosen.
             outcome = hasRoom && (room + 1 >= Self.largestBalance || isAmongHighest) ? .chosen : .heldBack
         case .clear: outcome = .clear
         }
 
         let choice = AlertChoice(rank: rank, isSample ? .chosen : outcome)
-        note(choice, turn, rate: rate)
+        record(choice, turn, rate: rate)
         return (choice, isSample)
     }
 
-    /// Doubtful payments alone would fill the budget. A faint one then adds no review: it replaces one of less value.
+    /// Whether doubtful payments alone fill the budget. A faint one then adds no review: it replaces one of less value.
     private var isContested: Bool { volume.total(.heldBack) > volume.total(.chosen) }
 
-    /// Takes in what `choose` has done on the leader.
+    /// Records a choice that `choose` has made on the leader.
     public mutating func note(_ choice: AlertChoice, _ turn: Turn) {
         adopt(turn.ranking)
-        note(choice, turn, rate: rate(turn))
+        record(choice, turn, rate: rate(turn))
     }
 
-    private mutating func note(_ choice: AlertChoice, _ turn: Turn, rate: Float) {
+    private mutating func record(_ choice: AlertChoice, _ turn: Turn, rate: Float) {
         // An attack must not raise the bar for the doubtful payments after it.
-        guard choice.outcome != .clear else { return count(.clear, turn) }
-        var rest = (isOld(turn) ? oldBalance : balance) + (rate - (choice.isChosen ? 1 : 0))
-        rest = min(max(rest, -Self.largestBalance), Self.largestBalance)
-        if isOld(turn) { oldBalance = rest } else { balance = rest }
+        guard choice.outcome != .clear else {
+            count(.clear, turn)
+            return
+        }
+        var newBalance = (isOld(turn) ? oldBalance : balance) + (rate - (choice.isChosen ? 1 : 0))
+        newBalance = min(max(newBalance, -Self.largestBalance), Self.largestBalance)
+        if isOld(turn) {
+            oldBalance = newBalance
+        } else {
+            balance = newBalance
+        }
         scores.add(choice.rank)
-        count(choice.isChosen ? .chosen : choice.outcome == .heldBack ? .heldBack : .approved, turn)
+        switch choice.outcome {
+        case .chosen, .clear: count(.chosen, turn)
+        case .heldBack: count(.heldBack, turn)
+        case .approved: count(.approved, turn)
+        }
     }
 
-    /// Takes a payment in that did not compete: a rule decided it, or it was blocked.
+    /// Records a payment that did not compete, for example because a rule decided it or it was blocked.
     public mutating func note(_ decision: Decision, _ turn: Turn) {
-        count(decision == .block ? .blocked : decision == .review ? .ruled : .approved, turn)
+        switch decision {
+        case .block: count(.blocked, turn)
+        case .review: count(.ruled, turn)
+        case .approve, .challenge: count(.approved, turn)
+        }
     }
 
     private mutating func count(_ outcome: DailyVolume.Outcome, _ turn: Turn) {
         if !isOld(turn) { volume.add(at: turn.time, outcome) }
     }
 
-    /// It occurred more than a day before it came, or is imported after much newer ones.
-    private func isOld(_ turn: Turn) -> Bool { turn.isLate || !volume.has(turn.time) }
+    /// Whether the payment occurred more than a day before it came, or is imported after much newer ones.
+    private func isOld(_ turn: Turn) -> Bool { turn.isLate || !volume.covers(turn.time) }
 
-    /// Alerts for each payment.
+    /// The number of alerts that each payment allows.
     private func rate(_ turn: Turn) -> Float {
         switch turn.limit {
         case .perThousand(let alerts): alerts / 1_000
@@ -153,7 +184,7 @@ public struct AlertTerms: Sendable {
     private let ownTimes: [Int64]
     private let ranking: AlertRanking
 
-    /// - Parameter ownTimes: one for each event of an import. They replace `time`.
+    /// - Parameter ownTimes: a time for each event of an import, which replaces `time`.
     public init(
         _ limit: AlertLimit, at time: Int64, ownTimes: [Int64] = [],
         ranking: AlertRanking = .standard
@@ -208,18 +239,20 @@ extension AlertBudget: ByteCodable {
     }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
-        (balance, scores, volume) = try (Self.readBalance(&reader), reader.next(), reader.next())
+        balance = try Self.readBalance(&reader)
+        scores = try reader.next()
+        volume = try reader.next()
     }
 
-    /// The state has these apart from the rest.
+    /// Writes the fields that `encode` leaves out. The state stores them in a part of their own.
     public func encodeAdditions(into writer: inout ByteWriter) {
         writer.write(oldBalance)
-        volume.encodeCounts(areLater: true, into: &writer)
+        volume.encodeCounts(ofAdditions: true, into: &writer)
     }
 
     public mutating func decodeAdditions(from reader: inout ByteReader) throws(MalformedBytes) {
         oldBalance = try Self.readBalance(&reader)
-        try volume.decodeCounts(areLater: true, from: &reader)
+        try volume.decodeCounts(ofAdditions: true, from: &reader)
     }
 
     private static func readBalance(_ reader: inout ByteReader) throws(MalformedBytes) -> Float {

@@ -2,15 +2,15 @@ public import Basics
 
 /// The order in which payments compete for the alert budget.
 public enum AlertRanking: UInt8, Sendable, CaseIterable, ByteCodable {
-    /// Finds the most frauds.
+    /// The probability of fraud, which finds the most frauds.
     case probability
-    /// The probability times the amount, which finds the most money. From version 0.4 on.
+    /// The probability times the amount, which finds the most money.
     case expectedLoss
 
-    /// That of a new cluster.
+    /// The ranking of a new cluster.
     public static let standard = AlertRanking.expectedLoss
 
-    /// As the API spells it.
+    /// The name in the API.
     public var name: String {
         switch self {
         case .probability: "probability"

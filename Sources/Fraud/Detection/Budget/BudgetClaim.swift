@@ -17,6 +17,15 @@ package struct BudgetClaim {
     private static let seriesEuros: Float = 300
     /// The least expected loss in euros for which an otherwise ordinary payment is worth an analyst's time.
     private static let reviewEuros: Float = 25
+    /// A suspicion is faint if the probability is below the threshold `doubtful` by at most this factor.
+    private static let faintFactor: Float = 10
+    /// The probability, as a fraction of the threshold `doubtful`, is divided by this to give `largestShare`.
+    private static let largestShareDivisor: Float = 10
+    /// A new device suggests a takeover only if `newDeviceRank` is below this share. It says nothing in a business
+    /// where new devices are common.
+    private static let rareNewDeviceShare: Float = 0.25
+    /// A device with so many customers may belong to a ring.
+    private static let ringCustomers: Float = 3
 
     package private(set) var rank: AlertRank
     package private(set) var suspicion: Suspicion
@@ -25,10 +34,10 @@ package struct BudgetClaim {
     /// An ordinary payment competes if at most this share of the payments is as large: 1 % just below a faint
     /// suspicion, and 0.1 % at a tenth of that probability.
     private let largestShare: Float
-    /// Orders payments with equal points.
+    /// The random number that orders payments with equal points. It is 0 with a model.
     private let draw: Float
 
-    /// Without a model.
+    /// The claim of a payment that no model has scored.
     package init(points: Float, draw: Float) {
         rank = AlertRank(points: points, draw: draw)
         suspicion = points > 0 ? .doubtful : .ordinary
@@ -46,14 +55,15 @@ package struct BudgetClaim {
         } else if isDoubtful || pointsBlock {
             suspicion = .doubtful
         } else {
-            suspicion = 10 * probability >= thresholds.doubtful ? .faint : .ordinary
+            suspicion = Self.faintFactor * probability >= thresholds.doubtful ? .faint : .ordinary
         }
         rank = AlertRank(probability: probability)
         score = probability
-        largestShare = suspicion == .ordinary ? probability / thresholds.doubtful / 10 : 0
+        largestShare = suspicion == .ordinary ? probability / thresholds.doubtful / Self.largestShareDivisor : 0
         draw = 0
     }
 
+    /// Ranks by the score times the amount. A very large payment that is otherwise ordinary becomes a faint suspicion.
     package mutating func rankByExpectedLoss(
         euros: @autoclosure () -> Double, _ features: borrowing FeatureVector, isAttack: @autoclosure () -> Bool
     ) {
@@ -66,10 +76,10 @@ package struct BudgetClaim {
             }
             suspicion = .faint
         }
-        // A new device says nothing in a business where that is common.
-        let mayBeTakeover = 0..<0.25 ~= features[.newDeviceRank]
-        let mayBeRing = features[.deviceUsers] >= 3
-        let least = suspicion == .doubtful && (mayBeTakeover || mayBeRing || isAttack()) ? Self.seriesEuros : 1
-        rank = AlertRank(expectedLoss: score * max(Float(euros()), least), draw: draw)
+        let mayBeTakeover = 0..<Self.rareNewDeviceShare ~= features[.newDeviceRank]
+        let mayBeRing = features[.deviceUsers] >= Self.ringCustomers
+        let mayBeSeries = suspicion == .doubtful && (mayBeTakeover || mayBeRing || isAttack())
+        let leastEuros = mayBeSeries ? Self.seriesEuros : 1
+        rank = AlertRank(expectedLoss: score * max(Float(euros()), leastEuros), draw: draw)
     }
 }

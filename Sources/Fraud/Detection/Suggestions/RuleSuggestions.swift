@@ -1,11 +1,15 @@
 import Events
 import Rules
 
-/// Rules against the frauds that got through: found on earlier days, and judged on later ones.
+/// Suggests rules against the frauds that got through.
+///
+/// A rule always looks good on the payments in which it was found. So the history is split at a midnight. `RuleMiner`
+/// finds candidates in a sample of the earlier days, and `SuggestionTrial` judges them on all payments of the later
+/// days.
 package struct RuleSuggestions: Sendable {
     /// Whole days in UTC, with their approved payments.
     package struct Period: Sendable {
-        /// Since 1970.
+        /// The days, counted from 1970.
         package let days: ClosedRange<Int64>
         package fileprivate(set) var payments = 0
         package fileprivate(set) var frauds = 0
@@ -13,11 +17,11 @@ package struct RuleSuggestions: Sendable {
         /// The precision of a rule that picks payments at random.
         package var chance: Double { Double(frauds) / Double(max(1, payments)) }
 
-        /// The midnight after it, in microseconds.
+        /// The midnight after the period, in microseconds.
         fileprivate var end: Int64 { (days.upperBound + 1) * Limits.dayMicroseconds }
 
-        /// Counts the payment if it belongs to the period.
-        fileprivate mutating func take(_ time: Int64, _ isFraud: Bool) -> Bool {
+        /// Counts the payment if it belongs to the period, and returns whether it does.
+        fileprivate mutating func countPayment(at time: Int64, isFraud: Bool) -> Bool {
             guard days.contains(time / Limits.dayMicroseconds) else { return false }
             payments += 1
             if isFraud { frauds += 1 }
@@ -25,12 +29,15 @@ package struct RuleSuggestions: Sendable {
         }
     }
 
-    /// Takes an approved event with what was known before it, its time in microseconds, and its final label.
+    /// Receives an approved event with what was known before it, its time in microseconds, and its final label.
     package typealias Visitor = (PaymentEvent, Observation, _ time: Int64, _ isFraud: Bool) -> Void
 
     package static let maximumFrauds = 500_000
     private static let minimumFrauds = 20
+    /// `SuggestionTrial` has one bit of 16 for each candidate.
     private static let maximumCandidates = 16
+    /// The share of the frauds that the earlier days should have.
+    private static let earlierPercent = 60
 
     package private(set) var earlier: Period?
     package private(set) var later: Period?
@@ -41,11 +48,11 @@ package struct RuleSuggestions: Sendable {
     package private(set) var reason: String?
 
     /// - Parameters:
-    ///   - rules: they declare the fields and counters.
-    ///   - fraudTimes: those of the approved payments that are labelled as fraud.
+    ///   - rules: the rules that declare the fields and counters.
+    ///   - fraudTimes: the times of the approved payments that are labelled as fraud.
     ///   - check: may throw to end the search.
-    ///   - replay: folds the history with the counters of the given rules. It is called up to twice. It may stop after
-    ///     the last payment whose time is before `end`.
+    ///   - replay: replays the history with the counters of the given rules. It is called up to twice. It may stop
+    ///     after the last payment whose time is before `end`.
     package init(
         rules: RuleProgram, fraudTimes: [Int64], check: () throws -> Void = {},
         replay: (RuleProgram, _ end: Int64, Visitor) throws -> Void
@@ -54,7 +61,7 @@ package struct RuleSuggestions: Sendable {
         let lists = ValueLists()
         var sample = SuggestionSample(rules)
         try replay(rules, earlier.end) { event, observation, time, isFraud in
-            guard event.kind == .payment, earlier.take(time, isFraud) else { return }
+            guard event.kind == .payment, earlier.countPayment(at: time, isFraud: isFraud) else { return }
             sample.add(rules.context(for: event, observation, lists: lists).context, isFraud: isFraud)
         }
         self.earlier = earlier
@@ -75,19 +82,23 @@ package struct RuleSuggestions: Sendable {
         var trial = try SuggestionTrial(candidates, beside: rules)
         let program = trial.program
         try replay(program, later.end) { event, observation, time, isFraud in
-            guard event.kind == .payment, later.take(time, isFraud) else { return }
+            guard event.kind == .payment, later.countPayment(at: time, isFraud: isFraud) else { return }
             trial.add(program.context(for: event, observation, lists: lists).context, isFraud: isFraud)
         }
-        (self.later, tried, proposals) = (later, candidates.count, trial.proposals(chance: later.chance))
+        self.later = later
+        tried = candidates.count
+        proposals = trial.proposals(chance: later.chance)
         if proposals.isEmpty {
             reason = "No new rule from the earlier days was clearly better than chance on the later days."
         }
     }
 
-    /// Splits at the midnight that leaves the earlier days closest to 60 % of the frauds, or gives the `reason`.
-    private mutating func periods(_ fraudTimes: [Int64]) -> (Period, Period)? {
+    /// Splits at the midnight that leaves the earlier days closest to their share of the frauds, or sets `reason`.
+    private mutating func periods(_ fraudTimes: [Int64]) -> (earlier: Period, later: Period)? {
         let days = fraudTimes.map { $0 / Limits.dayMicroseconds }.sorted()
-        let (least, wanted) = (SuggestionTrial.minimumCustomers, days.count * 3 / 5)
+        let least = SuggestionTrial.minimumCustomers
+        let wanted = days.count * Self.earlierPercent / 100
+        // A split is the index of a day's first fraud, with at least `least` frauds on each side.
         let splits = days.indices.dropFirst(least).dropLast(least - 1).filter { days[$0] != days[$0 - 1] }
         if days.count < Self.minimumFrauds {
             reason =

@@ -8,9 +8,12 @@ package struct SuggestedRule: Sendable, Equatable {
     package let id: String
     package let when: String
 
+    /// An id ends with so many characters of the condition's fingerprint.
+    private static let fingerprintLength = 8
+
     package init(when: String) {
         self.when = when
-        id = "suggested_" + RuleNames.fingerprintText(when.utf8).suffix(8)
+        id = "suggested_" + RuleNames.fingerprintText(when.utf8).suffix(Self.fingerprintLength)
     }
 
     private var entries: [String] {
@@ -20,7 +23,7 @@ package struct SuggestedRule: Sendable, Equatable {
 
     private var flowText: String { "{\(entries.joined(separator: ", "))}" }
 
-    /// The declarations of `rules` with these rules alone.
+    /// Compiles a program that has the declarations of `rules`, and the suggested rules as its only rules.
     static func program(of suggested: [SuggestedRule], beside rules: RuleProgram) throws -> RuleProgram {
         var root = try RuleDocument.parse(rules.text) ?? [:]
         root["rules"] = try RuleDocument.parse("[\(suggested.map(\.flowText).joined(separator: ", "))]")
@@ -30,14 +33,14 @@ package struct SuggestedRule: Sendable, Equatable {
     /// The text with this rule, unless it has the id already. Comments and layout stay. The result is not compiled.
     package func added(to yaml: String) throws(RuleError) -> String {
         guard let root = try RuleDocument.parse(yaml), let list = root["rules"]?.sequence, let mark = list.mark,
-            let own = try RuleDocument.parse(flowText)
+            let newRule = try RuleDocument.parse(flowText)
         else { throw RuleError(line: 1, reason: "the section rules: is missing") }
         guard !list.contains(where: { $0["id"]?.scalar?.string == id }) else { return yaml }
         let nextSection = root.mapping?.compactMap { $0.key.mark?.line }.first { $0 > mark.line }
-        // The parser has the last word: nothing but the new rule may differ.
+        // Each edited text is parsed again, and is used only if it differs in nothing but the new rule.
         for text in insertions(into: yaml, at: mark, before: nextSection) {
             guard var changed = try? RuleDocument.parse(text), let rules = changed["rules"]?.sequence,
-                rules.contains(own), rules.filter({ $0 != own }).elementsEqual(list)
+                rules.contains(newRule), rules.filter({ $0 != newRule }).elementsEqual(list)
             else { continue }
             changed["rules"] = root["rules"]
             if changed == root { return text }
@@ -54,12 +57,12 @@ package struct SuggestedRule: Sendable, Equatable {
                 .firstIndex(where: { $0 == "-" || $0 == "[" }),
             let first = lines.last(where: { $0.startIndex <= start })
         else { return [] }
-        func inserting(_ text: String, at place: String.Index) -> String {
-            String(scalars[..<place]) + text + String(scalars[place...])
+        func inserting(_ text: String, at index: String.Index) -> String {
+            String(scalars[..<index]) + text + String(scalars[index...])
         }
         guard scalars[start] == "-" else { return [inserting(flowText + ", ", at: scalars.index(after: start))] }
         let indent = String(repeating: " ", count: scalars.distance(from: first.startIndex, to: start))
-        let newLine = (yaml.utf8.contains(0x0D) ? "\r\n" : "\n") + indent
+        let newLine = (yaml.utf8.contains(UInt8(ascii: "\r")) ? "\r\n" : "\n") + indent
         let block = "- " + entries.joined(separator: newLine + "  ")
         let last = lines.prefix((nextSection ?? .max) - 1).last { !$0.allSatisfy(\.isWhitespace) && $0.first != "#" }
         return [inserting(newLine + block, at: (last ?? first).endIndex), inserting(block + newLine, at: start)]

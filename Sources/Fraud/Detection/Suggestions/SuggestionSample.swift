@@ -2,16 +2,16 @@ import Basics
 import Events
 import Rules
 
-/// An even sample of the approved payments of the earlier days. Its size does not depend on theirs.
+/// A uniform sample of the approved payments of the earlier days. Its size is bounded, however many there are.
 struct SuggestionSample {
     struct Row {
-        /// Zero: unknown.
+        /// The payment's `payerKey`, which is zero if the payer is unknown.
         let customer: UInt64
-        /// One for each column. A category has 24 bits of its hash.
+        /// A value for each column. A category is represented by 24 bits of its hash, which a Float holds exactly.
         let values: [Float]
     }
 
-    /// Vitter's algorithm R.
+    /// Keeps a uniform sample of at most `capacity` rows, by Vitter's algorithm R.
     struct Reservoir {
         let capacity: Int
         private(set) var rows: [Row] = []
@@ -25,18 +25,25 @@ struct SuggestionSample {
 
         mutating func add(_ row: () -> Row) {
             seen += 1
-            guard seen > capacity else { return rows.append(row()) }
-            let place = random.next(below: seen)
-            if place < capacity { rows[place] = row() }
+            guard seen > capacity else {
+                rows.append(row())
+                return
+            }
+            let index = random.next(below: seen)
+            if index < capacity { rows[index] = row() }
         }
     }
 
-    private static let wordsOfColumn = 2_048
+    private static let maximumWordsPerColumn = 2_048
+    private static let maximumFraudRows = 10_000
+    private static let maximumGoodRows = 60_000
+    /// The shift that leaves the upper 24 bits of a hash.
+    private static let hashShift: UInt64 = 40
 
     let columns: [SuggestionColumn]
-    private(set) var frauds = Reservoir(capacity: 10_000)
-    private(set) var good = Reservoir(capacity: 60_000)
-    /// For each column the categories that frauds have.
+    private(set) var frauds = Reservoir(capacity: maximumFraudRows)
+    private(set) var good = Reservoir(capacity: maximumGoodRows)
+    /// For each column, the categories that frauds have, by their hashes.
     private(set) var words: [[Float: String]]
 
     init(_ rules: RuleProgram) {
@@ -46,23 +53,28 @@ struct SuggestionSample {
 
     mutating func add(_ context: RuleContext, isFraud: Bool) {
         let columns = columns
-        var found: [(place: Int, mark: Float, word: String)] = []
+        var found: [(index: Int, hash: Float, word: String)] = []
         func row() -> Row {
-            let values = columns.indices.map { place -> Float in
-                guard columns[place].kind == .category else { return columns[place].number(in: context) }
-                guard let word = columns[place].word(in: context) else { return .nan }
-                let mark = Float(Mathematics.mixed(RuleNames.fingerprint(word.utf8)) >> 40)
-                if isFraud { found.append((place, mark, word)) }
-                return mark
+            let values = columns.indices.map { index -> Float in
+                guard columns[index].kind == .category else { return columns[index].number(in: context) }
+                guard let word = columns[index].word(in: context) else { return .nan }
+                let hash = Float(Mathematics.mixed(RuleNames.fingerprint(word.utf8)) >> Self.hashShift)
+                if isFraud { found.append((index, hash, word)) }
+                return hash
             }
             return Row(customer: context.event.payerKey, values: values)
         }
         if isFraud { frauds.add(row) } else { good.add(row) }
-        for (place, mark, word) in found where words[place].count < Self.wordsOfColumn { words[place][mark] = word }
+        for (index, hash, word) in found where words[index].count < Self.maximumWordsPerColumn {
+            words[index][hash] = word
+        }
     }
 }
 
 extension PaymentEvent {
-    /// The customer, or else a guest's device or IP address. Zero: unknown.
-    var payerKey: UInt64 { userKey != 0 ? userKey : deviceKey != 0 ? deviceKey : ipKey }
+    /// The key of the customer, or else of a guest's device or IP address. It is zero if all are unknown.
+    var payerKey: UInt64 {
+        if userKey != 0 { return userKey }
+        return deviceKey != 0 ? deviceKey : ipKey
+    }
 }

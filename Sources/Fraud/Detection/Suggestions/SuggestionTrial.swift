@@ -6,7 +6,7 @@ import Rules
 package struct SuggestionResult: Sendable {
     package struct Total: Sendable {
         package private(set) var payments = 0
-        /// Minor units, which stop at the largest number.
+        /// The sums in minor units. They saturate at `Int64.max`.
         package private(set) var money: [CurrencyTag: (units: Int64, exponent: UInt8)] = [:]
 
         mutating func add(_ event: PaymentEvent) {
@@ -20,16 +20,20 @@ package struct SuggestionResult: Sendable {
     package fileprivate(set) var frauds = Total()
     /// Payments that are not known as frauds.
     package fileprivate(set) var good = Total()
-    /// The different customers of the frauds.
+    /// The number of different customers among the frauds.
     package fileprivate(set) var customers = 0
 
     package var hits: Int { frauds.payments + good.payments }
     package var precision: Double { Double(frauds.payments) / Double(max(1, hits)) }
 }
 
-/// Runs compiled rules on the later days, and keeps those that hold up.
+/// Runs the candidates on the later days, and proposes the ones that are clearly better than chance.
+///
+/// A proposal must be precise enough, find the frauds of several customers, and pass a binomial test that allows for
+/// the number of candidates. More than half of its frauds must also be new, that is, not found by a better proposal.
 struct SuggestionTrial {
     static let minimumCustomers = 5
+    /// A rule's precision must be so many times that of chance, or halfway from chance to 1 if that is less.
     private static let minimumLift = 5.0
     private static let minimumPrecision = 0.02
     /// How often luck may let any of the tried rules pass.
@@ -38,7 +42,7 @@ struct SuggestionTrial {
 
     let program: RuleProgram
     private var results: [SuggestionResult]
-    /// With one bit for each rule that fired.
+    /// The frauds on which a candidate fired. Bit `i` of `rules` is set if the rule of `results[i]` did.
     private var frauds: [(customer: UInt64, rules: UInt16)] = []
 
     init(_ candidates: [SuggestedRule], beside rules: RuleProgram) throws {
@@ -51,35 +55,37 @@ struct SuggestionTrial {
         let event = context.event
         var fired: UInt16 = 0
         for hit in program.evaluate(context, phase: .beforeModel).shadowHits {
-            guard let place = results.firstIndex(where: { $0.rule.id == hit.rule }) else { continue }
-            fired |= 1 << place
-            if isFraud { results[place].frauds.add(event) } else { results[place].good.add(event) }
+            guard let index = results.firstIndex(where: { $0.rule.id == hit.rule }) else { continue }
+            fired |= 1 << index
+            if isFraud { results[index].frauds.add(event) } else { results[index].good.add(event) }
         }
         guard isFraud, fired != 0 else { return }
         // The unknown guests of one hour may be one person.
-        frauds.append((event.payerKey != 0 ? event.payerKey : UInt64(Moment(event.occurredAtMicroseconds).hour), fired))
+        let customer = event.payerKey != 0 ? event.payerKey : UInt64(Moment(event.occurredAtMicroseconds).hour)
+        frauds.append((customer: customer, rules: fired))
     }
 
-    /// The best first. `chance` is the share of frauds among all payments of the trial.
+    /// The proposals, with the best first. `chance` is the share of frauds among all payments of the trial.
     func proposals(chance: Double) -> [SuggestionResult] {
-        let needed = max(Self.minimumPrecision, min(Self.minimumLift * chance, (1 + chance) / 2))
+        let neededPrecision = max(Self.minimumPrecision, min(Self.minimumLift * chance, (1 + chance) / 2))
         let merits = results.map { $0.precision * Double($0.frauds.payments) }
         var chosen: [SuggestionResult] = []
-        var taken: UInt16 = 0
-        for place in results.indices.sorted(by: { (merits[$0], $1) > (merits[$1], $0) }) {
-            var result = results[place]
-            let bit: UInt16 = 1 << place
-            let own = frauds.filter { $0.rules & bit != 0 }
-            let new: Int = own.count(where: { $0.rules & taken == 0 })
-            result.customers = Set(own.map(\.customer)).count
+        var chosenBits: UInt16 = 0
+        // The highest merit comes first. Among equal merits, the earlier candidate does.
+        for index in results.indices.sorted(by: { (merits[$0], $1) > (merits[$1], $0) }) {
+            var result = results[index]
+            let bit: UInt16 = 1 << index
+            let found = frauds.filter { $0.rules & bit != 0 }
+            let newlyFound: Int = found.count(where: { $0.rules & chosenBits == 0 })
+            result.customers = Set(found.map(\.customer)).count
             // The frauds of one customer are one piece of evidence, but every good payment counts against the rule.
-            let luck = Self.probability(
+            let pValue = Self.probability(
                 ofAtLeast: result.customers, in: result.customers + result.good.payments, chance)
-            guard result.precision >= needed, result.customers >= Self.minimumCustomers,
-                luck * Double(results.count) <= Self.significance,
-                2 * new > own.count
+            guard result.precision >= neededPrecision, result.customers >= Self.minimumCustomers,
+                pValue * Double(results.count) <= Self.significance,
+                2 * newlyFound > found.count
             else { continue }
-            taken |= bit
+            chosenBits |= bit
             chosen.append(result)
         }
         return Array(chosen.prefix(Self.maximumProposals))
@@ -88,7 +94,8 @@ struct SuggestionTrial {
     /// The upper tail of the binomial distribution; 1 up to its mean.
     private static func probability(ofAtLeast successes: Int, in trials: Int, _ chance: Double) -> Double {
         guard chance > 0, Double(successes) > Double(trials) * chance else { return 1 }
-        var (logTerm, sum) = (Double(trials) * log(1 - chance), 0.0)
+        var logTerm = Double(trials) * log(1 - chance)
+        var sum = 0.0
         let odds: Double = chance / (1 - chance)
         for count in 1...trials {
             let ways = Double(trials - count + 1) / Double(count)
