@@ -1,7 +1,7 @@
 import Detection
 import Tables
 
-/// Finds what became of the payments in an export that has no column `course`, as those before version 0.4.
+/// Finds what became of the payments in an export that has no column `course`.
 struct ExportedDecisions {
     private let decision: Int
     private let reasons: Int?

@@ -40,7 +40,7 @@ public struct PaymentRow: Sendable {
     public var isFraud: Bool?
     public var labelledAt: Int64?
     public var labelSource: String?
-    /// Nil unless the options ask for it and version 0.2 could read the row.
+    /// Nil unless the options ask for it and the row has one.
     public var spelling: RowSpelling?
 
     /// Whether an id has the form of the cluster's own.

@@ -24,7 +24,7 @@ public struct ReadingOptions: Sendable {
     public var keepsPlaceholders = false
     /// Rows get their `spelling`.
     public var keepsSpelling = false
-    /// Rows after this time get none, unless version 0.2 read a time up to it.
+    /// Rows after this time get none, unless the time in their spelling is not after it.
     public var lastSpelledMicroseconds = Int64.max
     /// Gets the lines that say how a table is read.
     public var notice: @Sendable (String) -> Void = { _ in }

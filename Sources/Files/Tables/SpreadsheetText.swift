@@ -45,8 +45,8 @@ public enum SpreadsheetText {
         return String(plain)
     }
 
-    /// An export with the columns of version 0.3 is escaped, and one with those of 0.2 is not. Quotes around the last name
-    /// alone say the opposite.
+    /// An export with 29 or 31 columns is escaped, and one with 23 is not. Quotes around the last name alone say the
+    /// opposite.
     public static func isEscaped(header: [String], quotedNames: Set<Int>) -> Bool {
         quotedNames == [header.count - 1]
             ? header == namesIn0_2 : header == namesIn0_3 || header == namesIn0_3 + ["provider_reference", "course"]

@@ -66,8 +66,8 @@ public struct PaymentEvent: Sendable, Equatable {
 
     /// The payment, or what a label says of it, in a log entry of this time.
     ///
-    /// Its own time gives way to that of the entry if it is much later. Profiles forget such times, which version 0.1
-    /// let in: they would hide all that happens until then.
+    /// Its own time gives way to that of the entry if it is much later. Stored profiles may have such times, and
+    /// forget them: they would hide all that happens until then.
     public func arrived(at microseconds: Int64) -> PaymentEvent {
         var event = self
         event.endOfTime = microseconds + Self.maximumLeadMicroseconds
@@ -137,7 +137,7 @@ public enum PaymentChannel: UInt8, Sendable, CaseIterable {
     case atm = 4
     case transfer = 5
     case other = 6
-    /// The merchant has started it without the customer, as it does a renewal. From version 0.5 on.
+    /// The merchant has started it without the customer, as it does a renewal.
     case merchantInitiated = 7
 
     /// The name in the API.
@@ -196,7 +196,7 @@ package struct Moment {
 
 /// A payment's label: a dispute, an issuer's warning, an analyst's verdict. Labels may arrive in any order.
 public struct LabelEvent: Sendable, Equatable {
-    /// The payment as it was folded. From version 0.4 on with the outcome and the fields that were reported since.
+    /// The payment as it was applied, with the outcome and the fields that were reported since.
     public let payment: PaymentEvent
     /// Nil: the label is taken back, and the payment has none.
     public let verdict: Verdict?
@@ -204,7 +204,7 @@ public struct LabelEvent: Sendable, Equatable {
     public let previous: Verdict?
     /// When the verdict was given: microseconds since 1970 UTC.
     public let labelledAtMicroseconds: Int64
-    /// The payment's. Before version 0.4 see `Decision.course`.
+    /// The payment's ruling.
     public let ruling: Ruling
 
     /// False for a label that only gives a verdict a later time.

@@ -3,7 +3,7 @@
 /// For most payments the decision says it all. The others have a `Note` among their reasons. So analysts read why a
 /// payment was treated differently, and the log, the tables and the backups need no further column.
 public struct Ruling: Sendable, Equatable {
-    /// From version 0.4 on. The raw value is the code of the reason, which no rule can have as its id.
+    /// The raw value is the code of the reason, which no rule can have as its id.
     public enum Note: String, Sendable, CaseIterable {
         case observed = "mode.observing"
         /// An approval does not get it, because it means the same in an import.
@@ -15,9 +15,9 @@ public struct Ruling: Sendable, Equatable {
         case noAlert = "alert.none"
         /// The alert needs a verdict even if the payment is declined.
         case attack = "alert.attack"
-        /// The analyst sees known frauds or a crowd, and a dismissal frees the customer of them. From version 0.5 on.
+        /// The analyst sees known frauds or a crowd, and a dismissal frees the customer of them.
         case clearable = "alert.clearable"
-        /// See `Allowances`. From version 0.5 on.
+        /// See `Allowances`.
         case allowed = "customer.allowed"
 
         public var reason: Reason { Reason(code: rawValue, text: text, points: 0) }

@@ -17,7 +17,7 @@ public struct DetectionModel: Sendable, Equatable {
     public let ownInputs: [OwnInput]
     public let calibration: Calibration
     public private(set) var thresholds: DecisionThresholds
-    /// How many features it knows: fewer than there are if an earlier version of the program trained it.
+    /// The number of features that the model knows. A stored model may know fewer than the program has.
     public let features: Int
 
     /// The maximum size of an artifact.

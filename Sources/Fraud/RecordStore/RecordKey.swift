@@ -8,7 +8,7 @@ public struct RecordKey: BitwiseCopyable, Hashable, Comparable, Sendable {
         case value
         /// One group of the cells of a busy key.
         case cells
-        /// Cells that version 0.3 has counted.
+        /// Cells of counters that are stored without an owner: see `CellStore`.
         case inheritedCells
         /// A part of the customers with known frauds.
         case defrauded

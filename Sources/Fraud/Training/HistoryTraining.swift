@@ -100,7 +100,7 @@ public struct HistoryTraining: Sendable {
                 if options.window?.contains(time) ?? true { samples.append(visit, number: firstNumber + visit.number) }
             },
             label: { label, number in
-                // Version 0.2 took any time. Such a label counts as an old one.
+                // A stored label may have a time in the future. Such a label counts as an old one.
                 let isPossible =
                     label.labelledAtMicroseconds <= options.clockMicroseconds + PaymentEvent.maximumLeadMicroseconds
                 let time = isPossible ? label.labelledAtMicroseconds : label.payment.occurredAtMicroseconds

@@ -20,7 +20,7 @@ package struct Archive: Sendable {
 
     package let target: any BackupTarget
     package let clusterID: String
-    /// The timeline of the cluster that writes. It appears while a node runs, when the upgrade to 0.4 is finished.
+    /// The timeline of the cluster that writes. It is nil while the node knows none.
     package var ownTimeline: @Sendable () -> Timeline? = { nil }
     /// The timeline that a person wants restored. Nil: the only one that has no descendant.
     package var chosenTimeline: TimelineID?

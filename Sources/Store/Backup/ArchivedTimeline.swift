@@ -7,13 +7,13 @@ import Ledger
 /// A folder usually holds one timeline and its ancestors. Any other is foreign to the cluster. The cluster does not begin
 /// to write among foreign backups and deletes nothing beside them, and a restore asks which timeline is meant.
 ///
-/// Versions 0.2 and 0.3 name no timeline. Indexes only rise within one, so a chain that gives out indexes again begins
+/// A backup of format 1 names no timeline. Indexes only rise within one, so a chain that gives out indexes again begins
 /// another. Its id is the number of that chain.
 struct ArchivedTimeline: Sendable, CustomStringConvertible {
     /// Oldest first; at least one.
     fileprivate(set) var fulls: [FullBackup]
 
-    /// Nil if all backups are from before version 0.4.
+    /// Nil if all backups are of format 1.
     var named: Timeline? { fulls.last { $0.timeline != nil }?.timeline }
     var id: TimelineID { named?.id ?? TimelineID(rawValue: fulls[0].log.chain) }
 

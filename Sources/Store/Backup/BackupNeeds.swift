@@ -7,7 +7,7 @@ import Security
 struct BackupNeeds: Codable {
     /// The log from this file on.
     let logName: String
-    /// Nil before version 0.4.
+    /// Nil for a backup of format 1.
     let timeline: TimelineID?
     private let pieceTags: Data?
 
@@ -28,7 +28,7 @@ extension Archive {
         try ofNeeds.create(.needs, full.name, Array(try JSONEncoder().encode(BackupNeeds(full))))
     }
 
-    /// Throws damage also for a backup of version 0.2, which has no such file.
+    /// Throws damage also for a backup without pieces, which has no such file.
     func needs(ofFull name: String) throws -> BackupNeeds {
         let content = try ofNeeds.read(.needs, name).content
         guard let found = try? JSONDecoder().decode(BackupNeeds.self, from: Data(content)) else {

@@ -40,7 +40,7 @@ extension Archive {
     /// The erasures that a restore of one of these full backups needs, and that have no sound file.
     func erasureFaults(for fulls: [FullBackup], keys: KeyRing?) throws -> [String] {
         let files = Dictionary(grouping: try names(in: .erasures)) { Self.numbers(of: $0).first }
-        // Older versions do not list their erasures, so only a gap between two files shows.
+        // A backup whose `erasures` is nil does not list them, so only a gap between two files shows.
         let first = fulls.first?.erasures.map { $0 + 1 } ?? files.keys.min() ?? 1
         var last = fulls.compactMap(\.erasures).max() ?? 0
         var faults: [String] = []

@@ -21,7 +21,7 @@ package struct FullBackup: Codable, Equatable, Sendable {
     package let transactions: Int
     /// With the pieces that it shares with others.
     package let bytes: Int
-    /// Without them. Version 0.2 does not say.
+    /// Without them. Nil if the stored backup does not say.
     package let writtenBytes: Int?
     /// 16 bytes for each piece: see `StoredPieces`. Nil if the snapshot has the rows itself.
     let pieceTags: Data?
@@ -30,11 +30,11 @@ package struct FullBackup: Codable, Equatable, Sendable {
     package let log: ChainPosition
     let sealingKeyID: UInt32
     package let capacities: LedgerConfiguration
-    /// Nil before version 0.4.
+    /// Nil for a backup of format 1.
     let timeline: Timeline?
     /// The folder `erasures` had the erasures up to this number. Nil if the backup has no file in `privacy`.
     let erasures: UInt64?
-    /// A `RecordCatalog`. Nil if the snapshot has the whole state, as before version 0.4.
+    /// A `RecordCatalog`. Nil if the snapshot has the whole state.
     let recordCatalog: Data?
     /// The number of erasures before its entry whose customers may still be in its records.
     package let unsweptErasures: Int?
@@ -97,7 +97,7 @@ package final class FullBackupWriter: Sendable {
 
     /// - Parameters:
     ///   - log: how far the log was shipped before the snapshot was begun.
-    ///   - privacy: the holds and erasures at the snapshot's entry, or at a later one. Kept from version 0.4 on.
+    ///   - privacy: the holds and erasures at the snapshot's entry, or at a later one.
     package func finish(
         _ snapshot: LedgerSnapshot, digest: String, confirmedBy: UInt64? = nil, log: ChainPosition, sealingKeyID: KeyID,
         capacities: LedgerConfiguration, privacy: PrivacyState? = nil
@@ -178,7 +178,7 @@ extension Archive {
         return file.content
     }
 
-    /// Nil for a backup from before version 0.4.
+    /// Nil for a backup that has no file in `privacy`.
     func privacy(of full: FullBackup) throws -> PrivacyState? {
         full.erasures == nil ? nil : try PrivacyState(decoding: try read(.privacy, full.name).content)
     }

@@ -7,7 +7,7 @@ import Security
 /// Committed entries in a backup. The files form a chain: each begins where the one before ends, and names its hash.
 struct LogFile {
     let previousHash: String
-    /// When the file was written, by the cluster's clock. Nil before version 0.4.
+    /// When the file was written, by the cluster's clock. Nil for a file of format 1.
     let writtenMicroseconds: Int64?
     let entries: [LogEntry]
     /// Where the chain is after this file.

@@ -14,7 +14,7 @@ extension Archive {
     /// Merges the small files between the last two full backups that are old enough.
     package func mergeLog(nowMicroseconds now: Int64) throws {
         let old = try fullBackups().readable.filter { $0.beganMicroseconds < now - Self.mergeAgeMicroseconds }
-        // Version 0.2 reads no merged file.
+        // The log is merged only between two backups that have pieces and are of the same chain.
         guard let last = old.last, last.pieceTags != nil, let before = old.dropLast().last, before.pieceTags != nil,
             before.log.chain == last.log.chain, !before.log.isEmpty
         else { return }

@@ -415,7 +415,7 @@ package enum LedgerSchema {
         Migration(version: 7, script: ""),
     ]
 
-    /// It can't come `ahead`: version 0.3 counts alerts by all values of the type, and would fail at this one.
+    /// A part of migration 6, which `addValues` also runs by itself.
     private static let declinedState = "ALTER TYPE alert_state ADD VALUE IF NOT EXISTS 'declined'"
 
     /// To be called before the transaction that installs a snapshot of this version, which could not use a value that it

@@ -2,7 +2,7 @@ package import Basics
 package import Security
 
 extension Pace {
-    /// The SHA-256 of a state's head, which is the whole state before version 0.4.
+    /// The SHA-256 of a state's head, which is the whole state in formats before 5.
     package func digest(of bytes: ArraySlice<UInt8>) -> SHA256Digest {
         let pieceBytes = 256 << 10
         let hash = SHA256Stream()

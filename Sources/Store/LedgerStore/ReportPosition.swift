@@ -4,7 +4,7 @@
 /// before the report in its upper bits, and the report's place among the entry's reports in the lower ones.
 enum ReportPosition {
     private static let placeBits = 14
-    /// From version 0.3 on this bit is set in the position of every imported label.
+    /// This bit is set in the position of every imported label, except in rows written with a schema before 5.
     static let importMark: Int32 = 1 << 30
 
     static func of(_ place: Int, after payments: Int) -> Int32 { Int32(payments << placeBits + place) }

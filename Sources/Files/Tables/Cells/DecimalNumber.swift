@@ -116,7 +116,8 @@ public struct DecimalNumber: Sendable, Equatable {
 }
 
 extension DecimalNumber {
-    /// Reads a cell without regard to its currency, as version 0.2.0 did. Nil if it is no number, or can mean two.
+    /// Reads a cell without regard to its currency. Nil if it is no number, or can mean two.
+    /// `RowSpelling` makes the ids of stored payments from the result, so the value of a cell must not change.
     public static func asWritten(_ cell: UnsafeRawBufferPointer, mark: DecimalMark?) -> DecimalNumber? {
         guard case .value(let number, _) = read(cell, mark: mark) else { return nil }
         return number

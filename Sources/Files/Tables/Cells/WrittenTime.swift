@@ -28,8 +28,10 @@ package struct WrittenTime {
         return text.withUTF8 { asInVersion0_2(UnsafeRawBufferPointer($0), order: nil) }
     }
 
-    /// Reads one cell, in UTC unless it has an offset. Every cell that version 0.2.0 read has the value that it had there.
-    /// Nil for years of two digits, names of zones and times of day without a colon.
+    /// Reads one cell, in UTC unless it has an offset. Nil for years of two digits, names of zones and times of day
+    /// without a colon.
+    ///
+    /// `RowSpelling` makes the ids of stored payments from the result, so the value of a cell must not change.
     package static func asInVersion0_2(_ cell: UnsafeRawBufferPointer, order: DateOrder?) -> Int64? {
         guard case .value(let time, _) = read(cell, order: order), !time.hasShortYear,
             time.clock == nil || cell.contains(UInt8(ascii: ":")) || counted(cell) != nil,

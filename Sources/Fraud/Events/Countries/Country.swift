@@ -45,7 +45,8 @@ public enum Country {
         return String(decoding: location.utf8.prefix(end.count), as: UTF8.self) + end.code
     }
 
-    /// As version 0.1 read locations: only codes of ISO 3166-1 in capital letters counted.
+    /// Reads a location strictly: only a code of ISO 3166-1 in capital letters counts. The fingerprints of stored
+    /// payments contain the result, so it must not change.
     package static func ofLocationIn0_1(_ location: String) -> CountryTag {
         var location = location
         return location.withUTF8 { utf8 in

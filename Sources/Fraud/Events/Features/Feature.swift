@@ -140,7 +140,7 @@ public enum Feature: UInt8, CaseIterable, Sendable {
     case networkPayments, networkKnownHours, networkUsers, networkPace, networkStrangers, networkStrangersOfDay
     case networkStrangerShare, networkSurge, networkFrauds, networkFraudShare, networkLinkedFrauds
 
-    // Since version 0.4. For the first three see `Retries`.
+    // For the first three see `Retries`.
     case retries, declines1h, declinedOrders24h
     case deviceDeclineShare, ipDeclineShare, networkDeclineShare
 
@@ -159,7 +159,7 @@ public enum Feature: UInt8, CaseIterable, Sendable {
     // Each `SharedDetail`.
     case cardUsers, cardFrauds, emailUsers, emailFrauds, addressUsers, addressFrauds, payeeUsers, payeeFrauds
 
-    // Since version 0.5. Each `SharedDetail` again.
+    // Each `SharedDetail` again.
     case cardSurge, cardFraudShare, emailSurge, emailFraudShare, addressSurge, addressFraudShare
     case payeeSurge, payeeFraudShare
 

@@ -85,7 +85,7 @@ public struct Learner: Sendable {
     ///   - now: microseconds since 1970, of the same clock as the payments'.
     public func next(_ samples: consuming TrainingSamples, _ models: Models, now: Int64) throws(TrainingError) -> Step {
         if let obstacle = models.obstacle { return Step(action: .wait, detail: obstacle) }
-        // Version 0.2 took the time of a mistyped label for the time of a training.
+        // A stored model may have the time of a mistyped label as the time of its training.
         func isFromFuture(_ model: DetectionModel) -> Bool { model.header.createdAtMicroseconds > now + days(2) }
         if let shadow = models.shadow, isFromFuture(shadow) {
             return Step(action: .drop, detail: "its training is dated in the future")

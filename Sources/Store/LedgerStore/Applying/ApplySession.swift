@@ -29,7 +29,7 @@ struct ApplySession {
     /// To be read again when anything but `prepare` has changed partitions or days.
     var partitions: Partitions
     private var presentPartition: PresentPartition
-    /// Nil before version 0.4.
+    /// Nil if the database has none yet.
     var timeline: StoredTimeline?
     /// Why a `TableChange` has failed, and when it is tried again.
     private(set) var lockWait: (reason: String, retryAt: ContinuousClock.Instant)?
@@ -56,7 +56,7 @@ struct ApplySession {
         let hasLedger = try connection.hasLedger()
         if let encoding = connection.encoding, !["UTF8", "SQL_ASCII"].contains(encoding) {
             let reason = "its encoding \(encoding) can't hold every name: create the database with ENCODING 'UTF8'"
-            // What version 0.1 has stored there must open.
+            // A ledger that is already stored in such a database must open.
             guard hasLedger else { throw LedgerStoreError.unsuitableDatabase(reason: reason) }
             logger.error("replace this node's database", metadata: ["reason": "\(reason)"])
         }

@@ -26,7 +26,7 @@ extension ApplyBatch {
         }
         let reached = last.compactMap { partition, place in place.position.map { (partition, $0, place.index) } }
         if !reached.isEmpty {
-            // Earlier versions have taken ids with a NUL, which PostgreSQL refuses.
+            // A stored entry may have an id with a NUL, which PostgreSQL refuses.
             let clusterIDs = reached.map { String(decoding: $0.1.clusterID.utf8.filter { $0 != 0 }, as: UTF8.self) }
             try connection.query(
                 """

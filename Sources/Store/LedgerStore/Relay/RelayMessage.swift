@@ -1,7 +1,7 @@
 package import Basics
 package import Raft
 
-/// A message of a session that one node has with another node's PostgreSQL. From version 0.4 on.
+/// A message of a session that one node has with another node's PostgreSQL.
 package struct RelayMessage: Equatable, Sendable {
     package enum Body: Equatable, Sendable {
         // To the serving node.

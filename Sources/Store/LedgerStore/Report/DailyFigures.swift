@@ -39,7 +39,7 @@ struct DailyFigures {
     /// By the text of their reasons' codes. Most payments have one of a few.
     private var knownCodes: [String: (codes: [String], causes: [String])] = [:]
 
-    /// Nil before version 0.4, and while the database holds only a part of a snapshot.
+    /// Nil if the schema has no daily figures yet, and while the database holds only a part of a snapshot.
     init?(_ connection: PostgresConnection, _ links: LinkReader, _ handover: FigureHandover) throws(PostgresError) {
         guard try LedgerSchema.foundVersion(connection) >= LedgerSchema.figuresVersion else { return nil }
         try connection.query(LedgerHistory.summarize)

@@ -15,7 +15,7 @@ struct StoredTimeline: Equatable {
         var index = LogIndex.zero
     }
 
-    /// Older programs don't notice the table. It is no part of digests or snapshots.
+    /// The table is no part of digests or snapshots.
     static let schema = """
         CREATE TABLE IF NOT EXISTS timeline (
             only_row boolean PRIMARY KEY DEFAULT true CHECK (only_row),

@@ -125,6 +125,6 @@ package final class RecordSource: Sendable {
 }
 
 extension LedgerCheckpoint {
-    /// Whether `state` is a head, as from version 0.4 on. It begins with the number of its format.
+    /// Whether `state` is a head, as it is from format 5 on. It begins with the number of its format.
     package var hasRecords: Bool { Int(state.first ?? 0) >= ClusterVersion.v0_4.version(of: .state) }
 }
