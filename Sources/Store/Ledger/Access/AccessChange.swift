@@ -13,7 +13,7 @@ public enum AccessChange: Sendable, Equatable {
     /// Removes the revocations and closes the requests whose end has come.
     case expire
 
-    /// Of a note, and of the reason for a revocation. In characters.
+    /// The longest note, and the longest reason for a revocation, in characters.
     public static let maximumNoteLength = 512
 }
 
@@ -60,11 +60,11 @@ public enum AccessOutcome: ChangeOutcome {
     }
 
     case changed
-    /// It was so already.
+    /// The state already was as the change asks.
     case unchanged
     /// The change waits for a second person.
     case held(request: UInt64, isNew: Bool)
-    /// With the facts in words.
+    /// The text explains the refusal to people.
     case refused(Refusal, String)
 
     public var effect: ChangeEffect {
@@ -114,25 +114,29 @@ extension AccessChange: ByteCodable {
         }
     }
 
-    /// About as many as it encodes to.
+    /// A generous size in bytes for all of a change but the `RegistryChange` that it carries.
+    private static let ownBytes = 4_096
+
     public var byteCount: Int {
         switch self {
-        case .request(let change?, _, _): change.byteCount + 4_096
-        case .close(_, _, _, let made?): made.change.byteCount + 4_096
-        default: 4_096
+        case .request(let change?, _, _): change.byteCount + Self.ownBytes
+        case .close(_, _, _, let made?): made.change.byteCount + Self.ownBytes
+        default: Self.ownBytes
         }
     }
 }
 
 extension AccessOutcome {
     private enum Tag: UInt8, ByteCodable { case changed, unchanged, held, refused }
+    private static let maximumDetailBytes = 2_048
 
     public func encode(into writer: inout ByteWriter) {
         switch self {
         case .changed: writer.write(Tag.changed.rawValue)
         case .unchanged: writer.write(Tag.unchanged.rawValue)
         case .held(let id, let isNew): writer.put(Tag.held, id, isNew)
-        case .refused(let refusal, let detail): writer.put(Tag.refused, refusal, detail.bounded(toBytes: 2_048))
+        case .refused(let refusal, let detail):
+            writer.put(Tag.refused, refusal, detail.bounded(toBytes: Self.maximumDetailBytes))
         }
     }
 

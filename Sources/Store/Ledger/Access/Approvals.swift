@@ -1,4 +1,5 @@
 public import Basics
+import Detection
 
 /// A change that somebody has asked for while four eyes were on, and what became of it.
 public struct ChangeRequest: Sendable, Equatable {
@@ -11,44 +12,49 @@ public struct ChangeRequest: Sendable, Equatable {
         case dropped
     }
 
-    /// From 1.
+    /// The first request has the id 1.
     public let id: UInt64
     public let author: String
     public let timeMicroseconds: Int64
-    /// What it does, without the values of lists.
+    /// What the change does, in words and without the values of lists.
     public let summary: String
-    /// Only while the request is pending. A pending one without it turns four eyes off.
+    /// The change is kept only while the request is pending. A pending request without one turns four eyes off.
     public fileprivate(set) var change: RegistryChange?
     /// The condition of the request, which must hold at the approval too.
     var precondition: Precondition?
-    /// See `DetectionRegistry.basis`.
+    /// A hash of what the change would overwrite, from when it was requested: see `DetectionRegistry.basis`.
     var basis: UInt64 = 0
     public fileprivate(set) var state = State.pending
     /// Nil if no person has closed it.
     public fileprivate(set) var closedBy: String?
     public fileprivate(set) var closedAtMicroseconds: Int64?
     public fileprivate(set) var note = ""
-    /// Of the rules, the list or the model after the change.
+    /// The version of the rules, the list or the model after the change.
     public fileprivate(set) var version: UInt64?
 
     public var expiresAtMicroseconds: Int64 { timeMicroseconds &+ Approvals.lifetimeMicroseconds }
 }
 
 /// Four eyes: the setting, the changes that wait for a second person, and the history of requests.
+///
+/// While the setting is on, the leader turns a `RegistryChange` that can alter decisions into a request. The entry that
+/// approves the request also applies the change. It is refused if what the change would overwrite has changed since the
+/// request, so the second person approves what the first one saw.
 public struct Approvals: Sendable, Equatable {
     public static let pendingKept = 100
-    /// Of all pending changes together.
+    /// The most bytes of all pending changes together.
     public static let pendingBytes = 16 << 20
-    /// Of closed requests, and as many again of emergencies: other requests can't push those out.
+    /// The history has so many closed requests, and as many emergencies again, so other requests can't push those out.
     public static let closedKept = 1_000
-    public static let lifetimeMicroseconds: Int64 = 7 * 86_400 * 1_000_000
+    /// A request expires after a week.
+    public static let lifetimeMicroseconds: Int64 = 7 * Limits.dayMicroseconds
 
     public internal(set) var isRequired = false
-    /// Oldest first. The only place of the state that holds changes which are not made yet.
+    /// Oldest first. No other part of the state holds changes that are not applied yet.
     public private(set) var pending: [ChangeRequest] = []
     /// In the order in which they were closed.
     public private(set) var closed: [ChangeRequest] = []
-    /// Since the cluster began.
+    /// The number of emergencies since the cluster began.
     public private(set) var emergencyCount: UInt64 = 0
     private var lastID: UInt64 = 0
 
@@ -56,10 +62,10 @@ public struct Approvals: Sendable, Equatable {
 
     public subscript(id: UInt64) -> ChangeRequest? { pending.first { $0.id == id } ?? closed.last { $0.id == id } }
 
-    /// When the next request expires.
+    /// When the next request expires. All have the same lifetime, so the oldest one does.
     var firstEnd: Int64 { pending.first?.expiresAtMicroseconds ?? .max }
 
-    /// A request that its author has made already is that request, so repetitions add none.
+    /// Adds a pending request. If its author has made the same one already, the outcome names that one instead.
     mutating func hold(
         _ change: RegistryChange?, if precondition: Precondition?, basis: UInt64, summary: String, author: String,
         at time: Int64
@@ -90,15 +96,20 @@ public struct Approvals: Sendable, Equatable {
     /// Moves pending requests into the history, which does not keep their changes.
     mutating func close(
         as state: ChangeRequest.State, by author: String? = nil, note: String = "", version: UInt64? = nil,
-        at time: Int64, where isMeant: (ChangeRequest) -> Bool
+        at time: Int64, where isSelected: (ChangeRequest) -> Bool
     ) {
         let isEmergency = state == .emergency
         func isAlike(_ request: ChangeRequest) -> Bool { (request.state == .emergency) == isEmergency }
-        for var request in pending.filter(isMeant) {
+        for var request in pending.filter(isSelected) {
             pending.removeAll { $0.id == request.id }
-            (request.change, request.precondition, request.basis) = (nil, nil, 0)
-            (request.state, request.closedBy, request.closedAtMicroseconds) = (state, author, time)
-            (request.note, request.version) = (note, version)
+            request.change = nil
+            request.precondition = nil
+            request.basis = 0
+            request.state = state
+            request.closedBy = author
+            request.closedAtMicroseconds = time
+            request.note = note
+            request.version = version
             closed.append(request)
             if isEmergency { emergencyCount += 1 }
             if closed.count(where: isAlike) > Self.closedKept, let oldest = closed.firstIndex(where: isAlike) {
@@ -108,7 +119,7 @@ public struct Approvals: Sendable, Equatable {
     }
 
     mutating func reseal(_ resealer: Resealer) {
-        for place in pending.indices { pending[place].change = pending[place].change?.resealed(by: resealer) }
+        for index in pending.indices { pending[index].change = pending[index].change?.resealed(by: resealer) }
     }
 
     /// Closes the pending requests that would put an erased user into a list.
@@ -131,6 +142,7 @@ extension Approvals: ByteCodable {
         lastID = try reader.read()
         emergencyCount = try reader.read()
         pending = try reader.readArray(atMost: Self.pendingKept)
+        // Emergencies and other requests each have their own `closedKept`.
         closed = try reader.readArray(atMost: 2 * Self.closedKept)
     }
 }

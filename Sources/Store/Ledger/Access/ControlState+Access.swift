@@ -6,7 +6,7 @@ extension AccessChange: Change {
     public static let kind = ChangeKind("revocations and four eyes", tag: 13, plain: 20, reply: 21)
 
     public var rowCount: Int { approved == nil ? 0 : 1 }
-    /// What it changes beside the approvals.
+    /// The change of the registry that this one applies, if it is an approval.
     public var approved: ApprovedChange? { if case .close(_, _, _, let made) = self { made } else { nil } }
 
     public func resealed(by resealer: Resealer) -> Self {
@@ -22,18 +22,19 @@ extension AccessChange: Change {
             made = ApprovedChange(author: request.author, change: asked)
         }
         self = .close(request: id, action, note: note, making: made)
-        // Another version of the program may have taken the request.
-        return made.flatMap { Judge.refusal(of: $0.change, in: state.clusterVersion) }.map { .refused(.stale, "\($0)") }
+        // A leader with another version of the program may have accepted the request, so check the change again.
+        guard let made, let refusal = Judge.refusal(of: made.change, in: state.clusterVersion) else { return nil }
+        return .refused(.stale, "\(refusal)")
     }
 
     public func apply(to state: inout ControlState, _ entry: ChangeEntry) -> AccessOutcome {
-        state.make(self, entry)
+        state.applyAccessChange(self, entry)
     }
 }
 
 extension ControlState {
-    /// With four eyes on, the request that takes the place of a change. Nil if that needs no approval, can't be made or
-    /// changes nothing.
+    /// With four eyes on, the request that replaces a change. Nil if the change needs no approval, can't be applied or
+    /// has no effect.
     func request(for change: some Change, by leader: LeaderView) -> AccessChange? {
         guard approvals.isRequired, var change = change as? RegistryChange,
             change.prepare(for: self, by: leader) == nil, let summary = change.summaryForApproval,
@@ -42,7 +43,7 @@ extension ControlState {
         return .request(change, if: leader.precondition, summary: summary)
     }
 
-    /// Whether a leader has to take `AccessChange.expire`.
+    /// Whether a revocation or a request has ended, so that the leader must propose `AccessChange.expire`.
     public func hasEndedAccess(at time: Int64) -> Bool { min(revocations.firstEnd, approvals.firstEnd) <= time }
 
     /// Why a pending request can't be approved any more; nil if it can.
@@ -55,8 +56,9 @@ extension ControlState {
         return "If-Match or If-None-Match of request \(request.id) does not hold any more"
     }
 
-    fileprivate mutating func make(_ change: AccessChange, _ entry: ChangeEntry) -> AccessOutcome {
-        let (author, time) = (entry.author, entry.timeMicroseconds)
+    fileprivate mutating func applyAccessChange(_ change: AccessChange, _ entry: ChangeEntry) -> AccessOutcome {
+        let author = entry.author
+        let time = entry.timeMicroseconds
         switch change {
         case .revoke(let revocation): return revocations.add(revocation)
         case .lift(let target): return revocations.lift(target)
@@ -77,7 +79,8 @@ extension ControlState {
     private mutating func close(
         _ id: UInt64, _ action: ApprovalAction, note: String, _ entry: ChangeEntry
     ) -> AccessOutcome {
-        let (author, time) = (entry.author, entry.timeMicroseconds)
+        let author = entry.author
+        let time = entry.timeMicroseconds
         guard let request = approvals[id] else { return .refused(.unknownRequest, "request \(id)") }
         guard request.state == .pending else {
             if request.state == action.state, request.closedBy == author { return .unchanged }
@@ -100,9 +103,8 @@ extension ControlState {
                 return .refused(.stale, "the end of the entries of request \(id) has passed")
             default: break
             }
-            switch change.apply(
-                to: &self, ChangeEntry(author: request.author, timeMicroseconds: time, sealer: entry.sealer))
-            {
+            let requestedEntry = ChangeEntry(author: request.author, timeMicroseconds: time, sealer: entry.sealer)
+            switch change.apply(to: &self, requestedEntry) {
             case .changed(let number): version = number
             case .unchanged: return .refused(.stale, "request \(id) changes nothing any more")
             case .refused(let refusal): return .refused(.stale, "\(refusal)")
@@ -116,9 +118,10 @@ extension ControlState {
         return .changed
     }
 
-    /// The cluster's learning may ask for a model that a person has pushed. That person is no second one.
+    /// Whether the subject is behind the request, and so may not approve it. When the training asks to activate a model
+    /// that a person has pushed, that person is behind the request too.
     private func isFirstPerson(_ subject: String, of request: ChangeRequest) -> Bool {
-        guard request.author == "redoubt", case .activateModel(let id?)? = request.change else {
+        guard request.author == TrainingNote.author, case .activateModel(let id?)? = request.change else {
             return subject == request.author
         }
         return subject == request.author || subject == registry.model(id)?.mark.author
@@ -126,11 +129,12 @@ extension ControlState {
 }
 
 extension DetectionRegistry {
-    /// A hash of what the change would overwrite. Changes of different entries of one list leave each other's alone.
+    /// A hash of what the change would overwrite. It covers only the entries of a list that the change names, so
+    /// requests for different entries don't make each other stale.
     fileprivate func basis(of change: RegistryChange) -> UInt64 {
         var writer = ByteWriter()
         func write(entries keys: [UInt64], of name: String) {
-            // A reserved list comes and goes with other entries.
+            // A reserved list exists only while it has entries, so its kind must not depend on whether it exists.
             writer.writeOptional(name == Allowances.list ? .user : BlockKind(list: name)?.listKind ?? list(name)?.kind)
             for key in keys {
                 let entry = list(name)?[key]
@@ -149,17 +153,18 @@ extension DetectionRegistry {
         case .activateModel(let id), .rollBackModel(let id, _):
             writer.put(activeModel, id.flatMap { model($0) }?.mark.revision)
         case .setObserving: writer.write(observing.version)
-        // It names the entries that it deletes.
+        // An undo names the log entries that it deletes, so no later change alters it.
         case .undoImport: break
         case .setAlertLimit, .setAlertRanking: writer.writeOptional(alertLimitMark?.revision)
         case .putModel, .shadowModel, .removeModel, .upgrade: writer.write(revision)
         }
-        return SHA256Digest(of: writer.bytes).bytes.prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
+        let leadingBytes = SHA256Digest(of: writer.bytes).bytes.prefix(MemoryLayout<UInt64>.size)
+        return leadingBytes.reduce(0) { $0 << UInt8.bitWidth | UInt64($1) }
     }
 }
 
 extension RegistryChange {
-    /// In words. Nil for a change that needs no approval, because it alters no decision.
+    /// The change in words. Nil for a change that needs no approval, because it alters no decision.
     fileprivate var summaryForApproval: String? {
         func entries(_ count: Int) -> String { count == 1 ? "1 entry" : "\(count) entries" }
         if case .addToList(let name, _, _) = self, let kind = BlockKind(list: name) { return "block one \(kind.noun)" }
@@ -169,7 +174,7 @@ extension RegistryChange {
         return switch self {
         case .addToList(Allowances.list, let values, _):
             "allow \(values.count == 1 ? "one customer" : "\(values.count) customers")"
-        // It only lets rules and model count again.
+        // The end of an allowance only lets the rules and the model decide again.
         case .removeFromList(Allowances.list, _): nil
         case .putRules(_, _, let version?, _): "roll the rules back to version \(version)"
         case .putRules: "replace the rules"
@@ -190,6 +195,6 @@ extension RegistryChange {
         }
     }
 
-    /// For comparisons: the same text has other bytes each time it is sealed.
+    /// The form in which changes are compared, because the same text has other bytes each time it is sealed.
     var withoutSealedTexts: RegistryChange { replacingTexts { _, _ in [] } }
 }

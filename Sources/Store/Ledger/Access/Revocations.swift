@@ -26,9 +26,9 @@ public struct Revocation: Sendable, Equatable {
     public let holder: String?
     public let author: String
     public let reason: String
-    /// When it was asked for. Of a subject, the tokens of this second and of earlier ones are revoked.
+    /// When the revocation was asked for. A subject loses the tokens that were issued in this second or earlier.
     public let timeMicroseconds: Int64
-    /// The leader removes the revocation then; `Int64.max`: never.
+    /// When the leader removes the revocation; `Int64.max` for never.
     public fileprivate(set) var untilMicroseconds: Int64
 
     public init(
@@ -44,12 +44,13 @@ public struct Revocation: Sendable, Equatable {
     }
 }
 
-/// The revocations that count. Copies are cheap.
+/// The revocations that are in force. Copies are cheap.
 public struct Revocations: Sendable, Equatable {
     public static let kept = 10_000
+    private static let secondMicroseconds: Int64 = 1_000_000
 
     private var entries: OrderedDictionary<Revocation.Target, Revocation> = [:]
-    /// Of all entries.
+    /// The earliest end of any entry. Every change of `entries` updates it.
     private(set) var firstEnd = Int64.max
 
     public init() {}
@@ -60,12 +61,13 @@ public struct Revocations: Sendable, Equatable {
 
     public subscript(target: Revocation.Target) -> Revocation? { entries[target] }
 
-    /// Every request asks this. A token that does not say when it was issued counts as an old one.
+    /// Whether the principal's token is revoked. Every request asks this. A token that does not say when it was issued
+    /// counts as an old one.
     public func covers(_ principal: Principal) -> Bool {
         guard !entries.isEmpty else { return false }
         if entries.keys.contains(Revocation.Target(.token, principal.tokenID)) { return true }
         guard let time = entries[Revocation.Target(.subject, principal.subject)]?.timeMicroseconds else { return false }
-        return (principal.issuedAtSeconds ?? .min) <= time / 1_000_000
+        return (principal.issuedAtSeconds ?? .min) <= time / Self.secondMicroseconds
     }
 
     /// A second revocation of the same target never covers less than the first.
@@ -79,23 +81,23 @@ public struct Revocations: Sendable, Equatable {
             return .refused(.tooManyRevocations, "there are \(Self.kept) revocations")
         }
         entries[new.target] = new
-        noteFirstEnd()
+        updateFirstEnd()
         return .changed
     }
 
     package mutating func lift(_ target: Revocation.Target) -> AccessOutcome {
         guard entries.removeValue(forKey: target) != nil else { return .unchanged }
-        noteFirstEnd()
+        updateFirstEnd()
         return .changed
     }
 
     mutating func removeEnded(at time: Int64) {
         guard firstEnd <= time else { return }
         entries.removeAll { $0.value.untilMicroseconds <= time }
-        noteFirstEnd()
+        updateFirstEnd()
     }
 
-    private mutating func noteFirstEnd() { firstEnd = entries.values.lazy.map(\.untilMicroseconds).min() ?? .max }
+    private mutating func updateFirstEnd() { firstEnd = entries.values.lazy.map(\.untilMicroseconds).min() ?? .max }
 }
 
 // MARK: - Bytes
@@ -105,7 +107,7 @@ extension Revocations: ByteCodable {
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
         for entry in try reader.readArray(of: Revocation.self, atMost: Self.kept) { entries[entry.target] = entry }
-        noteFirstEnd()
+        updateFirstEnd()
     }
 }
 

@@ -10,7 +10,10 @@ package struct AllowanceBasis: Sendable, Equatable {
         package let id: TransactionID
         let isLabelled: Bool
 
-        package init(id: TransactionID, isLabelled: Bool) { (self.id, self.isLabelled) = (id, isLabelled) }
+        package init(id: TransactionID, isLabelled: Bool) {
+            self.id = id
+            self.isLabelled = isLabelled
+        }
     }
 
     private let applied: LogIndex
@@ -18,14 +21,15 @@ package struct AllowanceBasis: Sendable, Equatable {
     package let erasureCount: UInt64
     package var payments: [Payment] = []
 
-    /// - Parameter state: as it is before the payments are read.
+    /// - Parameter state: the state before the payments are read.
     package init(_ state: borrowing LedgerState) {
         applied = state.applied
         deletions = state.privacy.deletions
         erasureCount = state.privacy.erasureCount
     }
 
-    /// Nil if the state no longer knows all that has happened since.
+    /// The values that no later erasure or label has overtaken. Nil if the state no longer knows all that has happened
+    /// since the payments were read.
     func remaining(of values: [ListedValue], in state: borrowing LedgerState) -> [ListedValue]? {
         let later = state.privacy.erasures.reversed().prefix { $0.number > erasureCount }
         guard erasureCount + UInt64(later.count) == state.privacy.erasureCount,
@@ -72,7 +76,7 @@ extension AllowanceBasis.Payment: ByteCodable {
 }
 
 extension LedgerState {
-    /// The leader's part for an allowance: takes out the customers that an erasure or a label has overtaken.
+    /// Runs on the leader, and removes from an allowance the customers that an erasure or a label has overtaken.
     ///
     /// - Returns: the answer, if nothing is left to do.
     func leaveOutOvertakenCustomers(of change: inout RegistryChange, _ basis: AllowanceBasis) -> RegistryOutcome? {

@@ -30,7 +30,7 @@ extension DetectionRegistry {
         return mark.revision
     }
 
-    /// - Parameter keys: the numbers that may have come or gone.
+    /// - Parameter keys: the numbers that may have been added or removed.
     mutating func setAllowances(_ list: ValueList, updating keys: [UInt64]) {
         lists[Allowances.list] = list.values.isEmpty ? nil : list
         for key in keys {
@@ -43,11 +43,12 @@ extension DetectionRegistry {
     }
 
     package mutating func endAllowances(after label: LabelEvent, on id: TransactionID, ofUser userKey: UInt64) {
-        guard let list = allowances, let doubt = Doubt(label, on: id, ofUser: userKey) else { return }
-        endAllowances(ofUsers: list.keys(concernedBy: doubt))
+        guard let list = allowances, let selector = AllowanceSelector(label, on: id, ofUser: userKey) else { return }
+        endAllowances(ofUsers: list.keys(matching: selector))
     }
 
-    /// They lift nothing from now on. The leader then removes them, with a change that the history keeps.
+    /// Ends these users' allowances at once: the entries lose their numbers, and get the end zero. The leader removes
+    /// them later, with a change that the history keeps.
     mutating func endAllowances(ofUsers userKeys: [UInt64]) {
         guard var list = allowances else { return }
         let entries = list.entries(of: userKeys)
@@ -59,55 +60,56 @@ extension DetectionRegistry {
             list.values.put(ValueList.Value(value: empty, mark: entry.mark, details: details))
         }
         setAllowances(list, updating: entries.flatMap { $0.value.keys + [$0.value.key] })
-        noteNewContent()
+        markContentChanged()
     }
 }
 
 extension Approvals {
-    /// What ends an allowance also ends the request for one.
+    /// A label that would end an allowance also drops a pending request for it.
     mutating func dropAllowances(after label: LabelEvent, on id: TransactionID, ofUser userKey: UInt64, at time: Int64)
     {
-        guard !pending.isEmpty, let doubt = Doubt(label, on: id, ofUser: userKey) else { return }
+        guard !pending.isEmpty, let selector = AllowanceSelector(label, on: id, ofUser: userKey) else { return }
         close(as: .dropped, note: "it names a customer whose payment has got another label", at: time) { request in
             guard case .addToList(Allowances.list, let values, _)? = request.change else { return false }
-            return values.contains { $0.key == doubt.userKey || doubt.numbers.contains(where: $0.keys.contains) }
+            return values.contains { $0.key == selector.userKey || selector.numbers.contains(where: $0.keys.contains) }
         }
     }
 }
 
-/// Names the allowances that end: the entry with this key, and those with one of these numbers.
-private struct Doubt {
+/// Selects allowances: the entry with this key, and those with one of these numbers.
+private struct AllowanceSelector {
     var userKey: UInt64?
     var numbers: [UInt64] = []
 
-    init(aboutCustomerOf payment: PaymentEvent, userKey: UInt64) {
+    init(customerOf payment: PaymentEvent, userKey: UInt64) {
         self.userKey = userKey
         guard payment.userKey == 0 else { return }
         numbers = [Allowances.customer(of: payment), Allowances.guestWithoutDevice(of: payment)].compactMap(\.self)
     }
 
-    /// A new fraud of the customer ends an allowance, and so does the loss of the verdict that it rests on.
+    /// Selects the allowances that a label ends. A new fraud of the customer ends an allowance, and so does the
+    /// withdrawal of the verdict that it rests on.
     init?(_ label: LabelEvent, on id: TransactionID, ofUser userKey: UInt64) {
         guard label.isNews, label.verdict != .legitimate else { return nil }
         if label.verdict == .fraud {
-            self.init(aboutCustomerOf: label.payment, userKey: userKey)
+            self.init(customerOf: label.payment, userKey: userKey)
         } else {
-            self.init(aboutPayment: id)
+            self.init(payment: id)
         }
     }
 
-    private init(aboutPayment id: TransactionID) { numbers = [Allowances.key(ofPayment: id.rawValue)] }
+    private init(payment id: TransactionID) { numbers = [Allowances.key(ofPayment: id.rawValue)] }
 }
 
 extension DetectionRegistry.ValueList {
     /// Each payment of a guest has another key, so a guest may have several entries.
     package func keys(ofCustomerOf payment: PaymentEvent, userKey: UInt64) -> [UInt64] {
-        keys(concernedBy: Doubt(aboutCustomerOf: payment, userKey: userKey))
+        keys(matching: AllowanceSelector(customerOf: payment, userKey: userKey))
     }
 
-    fileprivate func keys(concernedBy doubt: Doubt) -> [UInt64] {
-        var found = OrderedSet(doubt.userKey.map { [$0] } ?? [])
-        for number in doubt.numbers { found.append(contentsOf: keys(ofEntriesWith: number)) }
+    fileprivate func keys(matching selector: AllowanceSelector) -> [UInt64] {
+        var found = OrderedSet(selector.userKey.map { [$0] } ?? [])
+        for number in selector.numbers { found.append(contentsOf: keys(ofEntriesWith: number)) }
         return Array(found)
     }
 

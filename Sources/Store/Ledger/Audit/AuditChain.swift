@@ -1,10 +1,13 @@
 public import Basics
 import Security
 
-/// The end of the audit log. Part of the replicated state, so a database that lacks or alters
-/// records does not lead to it.
+/// The end of the audit log.
+///
+/// The records are in PostgreSQL, where they could be altered. So the hash of each record covers that of the one before
+/// it, and the replicated state keeps the last hash. A database that lacks or alters records does not lead to that
+/// hash, which `AuditCheck` detects.
 public struct AuditChain: Sendable, Equatable, ByteCodable {
-    /// Far more than a cluster has nodes.
+    /// This is far more than a cluster has nodes.
     private static let sourcesKept = 64
 
     /// The number of the last record; the first has 1.
@@ -16,9 +19,10 @@ public struct AuditChain: Sendable, Equatable, ByteCodable {
 
     public init() {}
 
+    /// Whether the batch is in the chain already. A source sends its batches in order, so its last one decides.
     func has(_ id: AuditBatchID) -> Bool { batches.contains { $0.source == id.source && $0.sequence >= id.sequence } }
 
-    /// False, and nothing changes, if the block does not continue the chain.
+    /// Returns false, and changes nothing, if the block does not continue the chain.
     package mutating func append(_ block: AuditBlock) -> Bool {
         guard block.first == count + 1, !has(block.id) else { return false }
         count += UInt64(block.count)
@@ -42,7 +46,7 @@ public struct AuditChain: Sendable, Equatable, ByteCodable {
     }
 }
 
-/// A record in its place in the chain.
+/// A record with its number and hash in the chain.
 public struct AuditLink: Sendable, Equatable {
     static let hashByteCount = SHA256Digest.byteCount
 
@@ -53,7 +57,7 @@ public struct AuditLink: Sendable, Equatable {
     public let hash: [UInt8]
 
     package static func hash(after previous: [UInt8], number: UInt64, content: [UInt8]) -> [UInt8] {
-        var writer = ByteWriter(reservingCapacity: previous.count + 8 + content.count)
+        var writer = ByteWriter(reservingCapacity: previous.count + MemoryLayout<UInt64>.size + content.count)
         writer.append(previous)
         writer.write(number)
         writer.append(content)
@@ -68,7 +72,7 @@ public struct AuditLink: Sendable, Equatable {
         }
     }
 
-    /// The links of a block, as far as they can be read. Survives any bytes.
+    /// The links of a block, as far as they can be read. The bytes may be damaged in any way.
     package static func all(in block: [UInt8]) -> (links: [AuditLink], isWhole: Bool) {
         block.withUnsafeBytes { bytes in
             var reader = ByteReader(bytes)
@@ -87,6 +91,11 @@ public struct AuditLink: Sendable, Equatable {
 /// The records of one log entry, numbered and chained by the leader. Other nodes store it without reading it, which
 /// keeps the cost of a record low.
 public struct AuditBlock: Sendable, Equatable {
+    /// The bytes of a link beside its content: the number, the length and the hash.
+    private static let linkOverheadBytes = 44
+    /// The buffer for one record begins with this capacity.
+    private static let reservedRecordBytes = 256
+
     let id: AuditBatchID
     /// The number of the first record.
     let first: UInt64
@@ -98,10 +107,12 @@ public struct AuditBlock: Sendable, Equatable {
     public let links: [UInt8]
 
     package init(_ batch: AuditBatch, after chain: AuditChain) {
-        var writer = ByteWriter(reservingCapacity: batch.byteCount + 44 * batch.records.count)
-        var content = ByteWriter(reservingCapacity: 256)
-        var (number, hash) = (chain.count, chain.head)
-        var (earliest, latest) = (Int64.max, Int64.min)
+        var writer = ByteWriter(reservingCapacity: batch.byteCount + Self.linkOverheadBytes * batch.records.count)
+        var content = ByteWriter(reservingCapacity: Self.reservedRecordBytes)
+        var number = chain.count
+        var hash = chain.head
+        var earliest = Int64.max
+        var latest = Int64.min
         for record in batch.records {
             content.removeAll()
             record.encode(into: &content)
@@ -110,7 +121,8 @@ public struct AuditBlock: Sendable, Equatable {
             writer.write(number)
             writer.writeBlock(content.bytes)
             writer.append(hash)
-            (earliest, latest) = (min(earliest, record.timeMicroseconds), max(latest, record.timeMicroseconds))
+            earliest = min(earliest, record.timeMicroseconds)
+            latest = max(latest, record.timeMicroseconds)
         }
         id = batch.id
         first = chain.count + 1

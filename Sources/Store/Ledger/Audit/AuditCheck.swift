@@ -1,53 +1,57 @@
 /// Follows the chain through the blocks that a database holds, and names what is missing or altered.
 public struct AuditCheck: Sendable, Equatable {
+    /// Further faults are only counted.
     private static let faultsNamed = 20
 
     /// The number of the last record that was read.
     private var count: UInt64 = 0
-    /// Its hash.
+    /// The hash of that record.
     private var head = AuditChain().head
     private var faults: [String] = []
     private var unnamedFaults = 0
 
     package init() {}
 
-    /// Takes the next block in the order of the log.
+    /// Checks the next block in the order of the log.
     package mutating func read(_ block: [UInt8], ofEntry entry: UInt64, times: (earliest: Int64, latest: Int64)) {
         let (links, isWhole) = AuditLink.all(in: block)
         var isSound = isWhole
         for link in links where !follow(link) { isSound = false }
-        if !isWhole { note("what follows record \(count) in the row of entry \(entry) can't be read") }
+        if !isWhole { addFault("what follows record \(count) in the row of entry \(entry) can't be read") }
         // Searches rely on the times of a row.
         let found = links.compactMap { $0.record?.timeMicroseconds }
         if isSound, found.min() != times.earliest || found.max() != times.latest {
-            note("the times in the row of entry \(entry) are not those of its records")
+            addFault("the times in the row of entry \(entry) are not those of its records")
         }
     }
 
-    /// False after a fault.
+    /// Advances to the link, and returns false if it has a fault. The check continues from the link's own hash, so one
+    /// altered or missing record is one fault.
     private mutating func follow(_ link: AuditLink) -> Bool {
         let next = count &+ 1
         let isChained = AuditLink.hash(after: head, number: next, content: link.content) == link.hash
         if isChained || link.number == next {
-            (count, head) = (next, link.hash)
+            count = next
+            head = link.hash
             if isChained, link.number == next { return true }
-            note("record \(next) is altered")
+            addFault("record \(next) is altered")
         } else if link.number > next {
-            note("\(Self.records(next, link.number - 1)) missing")
-            (count, head) = (link.number, link.hash)
+            addFault("\(Self.records(next, link.number - 1)) missing")
+            count = link.number
+            head = link.hash
         } else {
-            note("record \(link.number) is out of place, after record \(count)")
+            addFault("record \(link.number) is out of place, after record \(count)")
         }
         return false
     }
 
-    private mutating func note(_ fault: String) {
+    private mutating func addFault(_ fault: String) {
         if faults.count < Self.faultsNamed { faults.append(fault) } else { unnamedFaults += 1 }
     }
 
-    /// What is wrong, after all blocks are read.
+    /// The faults that were found. Call it after all blocks are read.
     ///
-    /// - Parameter chain: from the replicated state at the entry that the database was at.
+    /// - Parameter chain: the chain in the replicated state, at the last entry that the database had applied.
     package func faults(against chain: AuditChain) -> [String] {
         var all = faults + (unnamedFaults > 0 ? ["\(unnamedFaults) more faults"] : [])
         if count < chain.count {

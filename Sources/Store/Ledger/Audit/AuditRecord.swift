@@ -6,7 +6,7 @@ public struct AuditRecord: Sendable, Equatable {
     public enum Kind: String, Sendable, CaseIterable {
         /// A request to change something, whatever became of it.
         case change
-        /// A request for personal data, likewise.
+        /// A request for personal data, whatever became of it.
         case read
         /// The first use of a token at a node, or a login at the console.
         case login
@@ -16,24 +16,24 @@ public struct AuditRecord: Sendable, Equatable {
         case gap
     }
 
-    /// Of each text. Longer ones are cut.
+    /// The limit for each text. Longer ones are cut.
     public static let maximumTextBytes = 400
-    /// Of each kind.
+    /// The limit for each of `customers`, `devices` and `addresses`.
     public static let maximumKeys = 1_000
 
-    /// By the clock of the node, since 1970 UTC.
+    /// The time by the node's clock, since 1970 UTC.
     public var timeMicroseconds: Int64
     /// The number of the node that had the request.
     public var node: UInt64 = 0
     public let kind: Kind
-    /// Of the token. Like the other texts it is empty if there is none.
+    /// The subject of the token. Like the other texts it is empty if there is none.
     public let subject: String
     /// The IP address that the request came from.
     public let client: String
     /// Method and route: "GET /alerts/{id}".
     public let action: String
     public let detail: String
-    /// Of the answer; zero: none.
+    /// The HTTP status of the answer, or zero if there was none.
     public let status: UInt16
     /// How many requests or lost records this one counts.
     public var count: UInt64 = 1
@@ -61,18 +61,18 @@ public struct AuditRecord: Sendable, Equatable {
 extension AuditRecord: ByteCodable {
     public static let minimumByteCount = 48
 
-    /// As many as it encodes to.
+    /// The size of the encoded record.
     package var byteCount: Int {
         let who = subject.utf8.count + client.utf8.count
         let what = kind.rawValue.utf8.count + action.utf8.count + detail.utf8.count
         let keys = customers.count + devices.count + addresses.count
-        return Self.minimumByteCount + who + what + 8 * keys
+        return Self.minimumByteCount + who + what + MemoryLayout<UInt64>.size * keys
     }
 
     public func encode(into writer: inout ByteWriter) {
         writer.write(timeMicroseconds)
         writer.write(node)
-        // By name, so that PostgreSQL can look for it in a block.
+        // The kind is written by name, so that PostgreSQL can look for it in a block.
         writer.writeString(kind.rawValue)
         writer.writeString(subject)
         writer.writeString(client)
@@ -107,7 +107,7 @@ extension AuditRecord: ByteCodable {
 /// Records that a node sends to the leader together. It sends the next batch only when this one is committed.
 public struct AuditBatch: Sendable, Equatable {
     public let id: AuditBatchID
-    /// At least one.
+    /// There is at least one.
     public let records: [AuditRecord]
 
     public init(id: AuditBatchID, records: [AuditRecord]) {
@@ -118,9 +118,11 @@ public struct AuditBatch: Sendable, Equatable {
 }
 
 extension AuditBatch: ByteCodable {
-    public static let minimumByteCount = 20 + AuditRecord.minimumByteCount
+    /// The id, and the number of records.
+    private static let headerBytes = AuditBatchID.minimumByteCount + MemoryLayout<UInt32>.size
+    public static let minimumByteCount = headerBytes + AuditRecord.minimumByteCount
 
-    package var byteCount: Int { records.reduce(20) { $0 + $1.byteCount } }
+    package var byteCount: Int { records.reduce(Self.headerBytes) { $0 + $1.byteCount } }
 
     public func encode(into writer: inout ByteWriter) {
         id.encode(into: &writer)

@@ -1,6 +1,6 @@
 public import Basics
 
-/// How far the cluster's backups have come. Part of the replicated state, so any node can go on.
+/// How far the cluster's backups have come. It is part of the replicated state, so any node can continue them.
 public struct BackupProgress: Sendable, Equatable {
     public enum Job: UInt8, ByteCodable, CaseIterable, Sendable {
         /// Shipping entries, writing a full backup, and restoring into a scratch database.
@@ -11,12 +11,13 @@ public struct BackupProgress: Sendable, Equatable {
     public struct Success: Sendable, Equatable {
         public let chain: UInt64
         public let index: UInt64
-        /// When it ended: by the cluster's clock, or before version 0.4 by the log's time, which never falls.
+        /// When the job ended: by the cluster's clock after `BackupNote.completed`, and by the log's time after
+        /// `BackupNote.succeeded`.
         public let timeMicroseconds: Int64
     }
 
     public private(set) var log: ChainPosition?
-    /// The number of the node that makes full backups and tests; zero: none.
+    /// The number of the node that makes full backups and tests, or zero if none does.
     public private(set) var node: UInt64 = 0
     /// An operator wants a full backup that includes this entry.
     public private(set) var wantedIndex: UInt64 = 0
@@ -25,7 +26,7 @@ public struct BackupProgress: Sendable, Equatable {
     public private(set) var failures: [Job: String] = [:]
     /// Why old files were not deleted the last time.
     public private(set) var pruneFailure: String?
-    /// When the first of the full backups ended that no second node has confirmed since. From version 0.4 on.
+    /// The end of the oldest full backup since which no second node has confirmed one.
     public internal(set) var unconfirmedSinceMicroseconds: Int64?
 
     public init() {}
@@ -40,17 +41,21 @@ public struct BackupProgress: Sendable, Equatable {
     /// The cluster had backups before its recovery, and no operator has asked for one since.
     public var expectsEarlierBackups: Bool { successes[.log] != nil && wantedIndex == 0 }
 
-    /// A note that comes late moves nothing back.
+    /// Applies a note. Positions and indexes only rise, so a note that comes late moves nothing back.
     public mutating func make(_ note: BackupNote, timeMicroseconds: Int64) {
         switch note {
         case .shipped(let position):
             if let log, (position.chain, position.last) <= (log.chain, log.last) { return }
-            // What kept a full backup from the old chain is no matter for a new one.
+            // The failure of a full backup in the old chain says nothing about a new chain.
             if position.chain != log?.chain { failures[.full] = nil }
-            (log, failures[.log]) = (position, nil)
-        case .assigned(let number): (node, failures[.full]) = (number, nil)
+            log = position
+            failures[.log] = nil
+        case .assigned(let number):
+            node = number
+            failures[.full] = nil
         case .wanted(let index):
-            (wantedIndex, failures) = (max(wantedIndex, index), failures.filter { $0.key == .test })
+            wantedIndex = max(wantedIndex, index)
+            failures = failures.filter { $0.key == .test }
         case .succeeded(let job, let chain, let index):
             guard index > successes[job]?.index ?? 0 else { return }
             successes[job] = Success(chain: chain, index: index, timeMicroseconds: timeMicroseconds)
@@ -72,14 +77,14 @@ public struct BackupProgress: Sendable, Equatable {
 public struct ChainPosition: Codable, Sendable, Equatable {
     /// When the chain began, in microseconds since 1970. A new one begins where the log has a gap.
     public let chain: UInt64
-    /// Of the backup key.
+    /// The id of the backup key.
     public let keyID: UInt32
     /// The first and the last entry of the last file. An empty chain has zero, and the entry that it begins after.
     public let first: UInt64
     public let last: UInt64
-    /// Of that file, in hexadecimal digits.
+    /// The hash of that file, in hexadecimal digits.
     public let hash: String
-    /// Of the last entry that has a time.
+    /// The time of the last entry that has one.
     public let timeMicroseconds: Int64
 
     public init(chain: UInt64, keyID: UInt32, first: UInt64, last: UInt64, hash: String, timeMicroseconds: Int64) {
@@ -99,14 +104,15 @@ public enum BackupNote: Sendable, Equatable {
     case shipped(ChainPosition)
     case assigned(node: UInt64)
     case wanted(index: UInt64)
+    /// Only stored logs have this case. Nodes write `completed`.
     case succeeded(BackupProgress.Job, chain: UInt64, index: UInt64)
-    /// Replaces `succeeded` from version 0.4 on.
+    /// A job has succeeded. `lacksWitness` says that the cluster has other voters, but none has confirmed the backup.
     case completed(BackupProgress.Job, chain: UInt64, index: UInt64, clockMicroseconds: Int64, lacksWitness: Bool)
     /// The reason has at most `maximumReasonBytes`.
     case failed(BackupProgress.Job, reason: String)
     /// No member has a target any more.
     case ended
-    /// Old files are deleted, or why not, in at most `maximumReasonBytes`.
+    /// Old files were deleted, or `failure` says why not, in at most `maximumReasonBytes`.
     case pruned(failure: String?)
     /// Ends the pause of a restored cluster.
     case resumed
@@ -115,26 +121,30 @@ public enum BackupNote: Sendable, Equatable {
 }
 
 extension BackupNote: ListedChange {
-    /// They have the tag of `DeliveryChange`.
+    /// Backup notes share their tag with `DeliveryChange`.
     public static let kind = ChangeKind("backups", tag: 9, plain: 14, reply: 15)
 
-    public var byteCount: Int { 512 }
+    /// A rough size that covers the longest reason.
+    private static let estimatedBytes = 512
+
+    public var byteCount: Int { Self.estimatedBytes }
 
     public func resealed(by resealer: Resealer) -> Self { self }
     public func refusal(in state: ControlState, if precondition: Precondition) -> ChangeEffect? { nil }
 
     public func apply(to state: inout ControlState, _ entry: ChangeEntry) -> ChangeEffect {
-        let before = (state.backups, state.isPaused)
+        let backupsBefore = state.backups
+        let wasPaused = state.isPaused
         state.backups.make(self, timeMicroseconds: entry.timeMicroseconds)
         if self == .resumed { state.isPaused = false }
-        return (state.backups, state.isPaused) == before ? .unchanged : .changed
+        return state.backups == backupsBefore && state.isPaused == wasPaused ? .unchanged : .changed
     }
 }
 
 // MARK: - Bytes
 
 extension BackupProgress: ByteCodable {
-    /// Without a `pruneFailure` the bytes are those of version 0.2, which begin with 0 or 1.
+    /// Announces a `pruneFailure`. Without one, the bytes begin with the 0 or 1 of the optional `log`.
     private static let pruneMark: UInt8 = 2
 
     public func encode(into writer: inout ByteWriter) {
@@ -172,13 +182,15 @@ extension BackupProgress.Success: ByteCodable {
 
 extension ChainPosition: ByteCodable {
     public static let minimumByteCount = 38
+    private static let maximumHashDigits = 64
 
     public func encode(into writer: inout ByteWriter) { writer.put(chain, keyID, first, last, hash, timeMicroseconds) }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
         self.init(
             chain: try reader.read(), keyID: try reader.read(), first: try reader.read(), last: try reader.read(),
-            hash: try reader.readString { $0.utf8.count <= 64 }, timeMicroseconds: try reader.read())
+            hash: try reader.readString { $0.utf8.count <= Self.maximumHashDigits },
+            timeMicroseconds: try reader.read())
     }
 }
 
@@ -188,7 +200,8 @@ extension BackupNote {
         case assigned, wanted, succeeded, failed, ended, pruned, completed
     }
 
-    /// Comes before the tag, and goes on where those of `DeliveryChange` end.
+    /// This byte comes before the tag. Its values follow the tags of `DeliveryChange`, so the first byte shows the
+    /// kind.
     private enum Group: UInt8, ByteCodable {
         case progress = 6
         case resumed

@@ -4,14 +4,14 @@ import OrderedCollections
 /// Blocks are the entries of lists with reserved names, so that ends, erasure, resealing, four eyes and the history cover
 /// them. Such a list exists while it has entries.
 extension DetectionRegistry {
-    /// Own fields that have blocks at the same time. Each costs every payment a look-up.
+    /// The most own fields that can have blocks at the same time. Each costs every payment a look-up.
     public static let blockedFieldsKept = 16
     static let blockListsKept = BlockKind.builtIn.count + blockedFieldsKept
 
     public var blockedKinds: [BlockKind] { lists.keys.compactMap { BlockKind(list: $0) } }
-    /// Events need their texts, even if the rules read none.
+    /// Whether an own field has a block. Events then need the texts of their fields, even if the rules read none.
     public var blocksFields: Bool { valueLists.blocks.fieldCount > 0 }
-    /// A list or a block may have a merchant by its name.
+    /// Whether a list or a block may match a merchant by its name.
     var readsMerchantNames: Bool {
         lists[BlockKind.merchant.list] != nil || valueLists.lists.contains { $0.kind == .merchant }
     }

@@ -1,10 +1,13 @@
 public import Basics
 public import Detection
 
-/// Gives new counters a stretch of the payments that were stored before them. The leader reads those from its PostgreSQL,
-/// and the entry has only keyed hashes, times and numbers.
+/// Fills new counters with a range of the payments that were stored before the counters existed. The leader reads those
+/// from its PostgreSQL, and the entry has only keyed hashes, times and numbers.
 public struct CounterFill: Change {
     public static let kind = ChangeKind("counters", tag: 19)
+    /// Rough sizes in bytes of the change without its parts, and of a part without its contributions.
+    private static let headerBytes = 128
+    private static let partHeaderBytes = 12
 
     public let step: FillStep
     public let parts: [FillPart]
@@ -12,15 +15,22 @@ public struct CounterFill: Change {
     private let erasures: UInt64
 
     public init(_ step: FillStep, parts: [FillPart], afterErasures erasures: UInt64) {
-        (self.step, self.parts, self.erasures) = (step, parts, erasures)
+        self.step = step
+        self.parts = parts
+        self.erasures = erasures
     }
 
-    public var byteCount: Int { parts.reduce(128) { $0 + 12 + $1.contributions.count * Contribution.minimumByteCount } }
+    public var byteCount: Int {
+        parts.reduce(Self.headerBytes) { bytes, part in
+            bytes + Self.partHeaderBytes + part.contributions.count * Contribution.minimumByteCount
+        }
+    }
+
     public var rowCount: Int { 1 }
 
     public func resealed(by resealer: Resealer) -> Self { self }
 
-    /// It must not bring an erased customer back.
+    /// Refuses the fill if an erasure came after its payments were read, because it could bring that customer back.
     public func apply(to state: inout ControlState, _ entry: ChangeEntry) -> ChangeEffect {
         erasures == state.privacy.erasureCount ? .changed : .refused
     }
@@ -30,7 +40,9 @@ public struct CounterFill: Change {
     public func encode(into writer: inout ByteWriter) { writer.put(step, parts, erasures) }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
-        (step, parts, erasures) = try (reader.next(), reader.next(), reader.next())
+        step = try reader.next()
+        parts = try reader.next()
+        erasures = try reader.next()
     }
 }
 

@@ -1,13 +1,14 @@
 import Basics
 public import Detection
 
-/// What the active model and the one in shadow read, beside the features.
+/// The own inputs that the active model and the one in shadow read beside the features.
 ///
-/// The state counts for the rules extended by these inputs, so no change of the rules takes one from
-/// a model. This follows from the registry's content alone and is in no checkpoint. A model of format 2 has only the
-/// identities of its counters; their definitions come from the stored versions of the rules, or from `InheritedCounter`s.
+/// The state keeps the counters of the rules extended by these inputs, so a change of the rules never removes a counter
+/// that a model needs. The inputs follow from the registry's content alone, and no checkpoint has them. A model of
+/// format 2 has only the identities of its counters; their definitions come from the stored versions of the rules, or
+/// from `InheritedCounter`s.
 public struct ModelInputs: Sendable {
-    /// All that the rest depends on.
+    /// Everything that the inputs are computed from. They are computed again only when this changes.
     fileprivate struct Basis: Equatable {
         let rules: UInt64
         /// An upgrade may convert the rules and keep their number.
@@ -17,9 +18,9 @@ public struct ModelInputs: Sendable {
     }
 
     fileprivate var basis: Basis?
-    /// The active model first.
+    /// The active model comes first.
     public fileprivate(set) var byModel: [(model: ModelID, inputs: [OwnInput])] = []
-    /// What any rules are extended by.
+    /// The inputs of both models. They extend the active rules, and rules on trial too.
     public fileprivate(set) var carried: [OwnInput] = []
     fileprivate var extendedRules: RuleProgram?
 
@@ -27,7 +28,7 @@ public struct ModelInputs: Sendable {
         byModel.first { $0.inputs.contains { $0.reads(list: list) } }?.model
     }
 
-    /// The limit that a model with these inputs exceeds; nil if there is none.
+    /// Describes the limit that a model with these inputs exceeds; nil if it exceeds none.
     static func excess(of inputs: [OwnInput]) -> String? {
         let counters = inputs.count { $0.counter != nil || !$0.isDefined }
         guard counters > OwnInput.maximumCounters else { return nil }
@@ -36,7 +37,7 @@ public struct ModelInputs: Sendable {
 }
 
 extension DetectionRegistry {
-    /// What the state counts for: the active rules, extended by the inputs of the models in use.
+    /// The program whose counters the state keeps: the active rules, extended by the inputs of the models in use.
     public var programWithInputs: RuleProgram { modelInputs.extendedRules ?? program }
 
     /// Like `RuleProgram.extended(for:)`, and also for models of format 2.

@@ -2,18 +2,18 @@ public import Basics
 
 /// A change of what leaves the cluster.
 public enum DeliveryChange: Sendable, Equatable {
-    /// All through here is delivered, or given up. Never moves back.
+    /// Everything through this position is delivered or given up. The channel's position never moves back.
     case delivered(channel: String, through: EntryPosition)
-    /// This one is given up; of two with one position the newer counts.
+    /// A delivery is given up. It replaces an earlier failure with the same position.
     case failed(channel: String, FailedDelivery)
-    /// What was given up is delivered after all, or shall not be.
+    /// A delivery that was given up has succeeded after all, or is no longer wanted.
     case settled(channel: String, EntryPosition)
-    /// A webhook comes into being, or changes. A new one is told of what comes after `from`, and must have a secret;
-    /// another one keeps its secret if none is given, and its place. A `secret` ends an earlier `nextSecret`.
+    /// Creates or changes a webhook. A new one gets the events after `from`, and must have a secret. An existing one
+    /// keeps its position, and its secret if none is given. A `secret` ends an earlier `nextSecret`.
     case putWebhook(
         name: String, url: String, secret: [UInt8]?, nextSecret: [UInt8]? = nil, isEnabled: Bool, from: EntryPosition,
         subscription: SubscriptionChange? = nil)
-    /// With its channel, and what that has given up.
+    /// Removes a webhook with its channel and its failed deliveries.
     case removeWebhook(name: String)
 }
 
@@ -32,7 +32,8 @@ extension DeliveryChange: ListedChange {
             subscription: subscription)
     }
 
-    /// What is wrong with the request itself comes first, and a repeated change may have been made already.
+    /// Refuses the change if its precondition does not hold. A fault of the request itself is reported instead, and a
+    /// repeated change that has no effect passes, because its first attempt may have been applied.
     public func refusal(in state: ControlState, if precondition: Precondition) -> DeliveryChangeOutcome? {
         var trial = state.deliveries
         switch self {
@@ -40,19 +41,19 @@ extension DeliveryChange: ListedChange {
             guard !precondition.holds(for: trial.webhooks[name]?.version) else { return nil }
         case .delivered, .failed, .settled: return nil
         }
-        let effect = trial.make(self, author: "", timeMicroseconds: 0).effect
+        let effect = trial.apply(self, author: "", timeMicroseconds: 0).effect
         return effect == .changed || effect == .unchanged && !precondition.isRepeated
             ? .refused(.preconditionFailed) : nil
     }
 
     public func apply(to state: inout ControlState, _ entry: ChangeEntry) -> DeliveryChangeOutcome {
-        state.deliveries.make(self, author: entry.author, timeMicroseconds: entry.timeMicroseconds)
+        state.deliveries.apply(self, author: entry.author, timeMicroseconds: entry.timeMicroseconds)
     }
 }
 
 public enum DeliveryChangeOutcome: ChangeOutcome {
     case changed
-    /// It was so already.
+    /// The state already was as the change asks.
     case unchanged
     case refused(DeliveryRefusal)
 
@@ -99,10 +100,13 @@ extension DeliveryChange: ByteCodable {
         case removeWebhook = 5
     }
 
-    /// About as many as it encodes to.
+    /// Rough sizes in bytes of a webhook without its URL and subscription, and of any other change.
+    private static let webhookBytes = 1_024
+    private static let otherChangeBytes = 512
+
     public var byteCount: Int {
-        guard case .putWebhook(_, let url, _, _, _, _, let subscription) = self else { return 512 }
-        return 1_024 + url.utf8.count + (subscription?.encoded.count ?? 0)
+        guard case .putWebhook(_, let url, _, _, _, _, let subscription) = self else { return Self.otherChangeBytes }
+        return Self.webhookBytes + url.utf8.count + (subscription?.encoded.count ?? 0)
     }
 
     public func encode(into writer: inout ByteWriter) {
@@ -142,18 +146,22 @@ extension DeliveryChange: ByteCodable {
 }
 
 extension DeliveryChangeOutcome {
+    /// An outcome is one byte: one of these two, or a `DeliveryRefusal`.
+    private static let changedTag: UInt8 = 0
+    private static let unchangedTag: UInt8 = 255
+
     public func encode(into writer: inout ByteWriter) {
         switch self {
-        case .changed: writer.write(UInt8(0))
-        case .unchanged: writer.write(UInt8(255))
+        case .changed: writer.write(Self.changedTag)
+        case .unchanged: writer.write(Self.unchangedTag)
         case .refused(let refusal): refusal.encode(into: &writer)
         }
     }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
         switch reader.peek() {
-        case 0: self = .changed
-        case 255: self = .unchanged
+        case Self.changedTag: self = .changed
+        case Self.unchangedTag: self = .unchanged
         default:
             self = .refused(try DeliveryRefusal(from: &reader))
             return

@@ -1,25 +1,25 @@
 import Basics
 
-/// What a webhook's receiver gets. Any other than `json` exists from version 0.4 on.
+/// What a webhook's receiver gets.
 public enum DeliveryFormat: Sendable, Hashable {
     /// Each event as the API shows it.
     case json
     /// One chat message for each case, with a link into the console at this address.
     case slack(consoleURL: String)
 
-    /// As the API spells it.
+    /// The name in the API.
     public var name: String { self == .json ? "json" : "slack" }
 
     public var consoleURL: String? { if case .slack(let url) = self { url } else { nil } }
 
-    /// It must not end the link that it is put into.
+    /// The URL must have no character that would end the link that it is put into.
     public static func isValid(consoleURL url: String) -> Bool {
         Webhook.isValid(url: url) && (url.hasPrefix("https://") || url.hasPrefix("http://"))
             && !url.utf8.contains { "<>|&#?".utf8.contains($0) }
     }
 }
 
-/// A format stands before a subscription or its change, which otherwise begin with 0 or 1.
+/// An encoded format precedes a subscription or its change. Those begin with 0 or 1, so the marker announces it.
 extension DeliveryFormat {
     private static let marker: UInt8 = 2
 

@@ -1,14 +1,14 @@
 public import Basics
 
-/// What leaves the cluster, and how far it has come. Part of the replicated fold: the next leader goes on where the
-/// last leader stopped.
+/// The webhooks, and how far each channel has delivered its events. It is part of the replicated state, so the next
+/// leader continues where the last one stopped.
 public struct DeliveryState: Sendable, Equatable {
     public static let channelsKept = 64
     public static let webhooksKept = 32
 
-    /// By name.
+    /// The channels by name. Each webhook has one, which is created and removed with it.
     public private(set) var channels: [String: ChannelProgress] = [:]
-    /// By name.
+    /// The webhooks by name.
     public private(set) var webhooks: [String: Webhook] = [:]
 
     mutating func reseal(_ resealer: Resealer) {
@@ -18,14 +18,15 @@ public struct DeliveryState: Sendable, Equatable {
         }
     }
 
-    /// Makes a change. What is refused or unchanged changes nothing.
-    mutating func make(_ change: DeliveryChange, author: String, timeMicroseconds time: Int64) -> DeliveryChangeOutcome
-    {
+    /// Applies a change. Unless the outcome is `changed`, the state stays as it was.
+    mutating func apply(
+        _ change: DeliveryChange, author: String, timeMicroseconds time: Int64
+    ) -> DeliveryChangeOutcome {
         switch change {
-        case .delivered(let name, let position): return move(name, through: position)
-        case .failed(let name, let failure): return note(failure, in: name)
+        case .delivered(let name, let position): return advance(name, through: position)
+        case .failed(let name, let failure): return record(failure, in: name)
         case .settled(let name, let position):
-            return with(name) { channel in
+            return updateChannel(name) { channel in
                 let before = channel.failures.count
                 channel.failures.removeAll { $0.position == position }
                 return channel.failures.count < before ? .changed : .refused(.unknownDelivery)
@@ -35,7 +36,7 @@ public struct DeliveryState: Sendable, Equatable {
             if let events = wanted?.events { subscription.setEvents(events, from: from) }
             if let filter = wanted?.filter { subscription.filter = filter }
             if let format = wanted?.format { subscription.format = format }
-            return put(name, url, secret, nextSecret, isEnabled, subscription, from, author, time)
+            return putWebhook(name, url, secret, nextSecret, isEnabled, subscription, from, author, time)
         case .removeWebhook(let name):
             guard webhooks.removeValue(forKey: name) != nil else { return .refused(.unknownWebhook) }
             channels[Webhook.channel(of: name)] = nil
@@ -43,16 +44,16 @@ public struct DeliveryState: Sendable, Equatable {
         }
     }
 
-    private mutating func with(_ name: String, _ body: (inout ChannelProgress) -> DeliveryChangeOutcome)
+    private mutating func updateChannel(_ name: String, _ body: (inout ChannelProgress) -> DeliveryChangeOutcome)
         -> DeliveryChangeOutcome
     {
-        guard let place = channels.index(forKey: name) else { return .refused(.unknownChannel) }
-        return body(&channels.values[place])
+        guard let index = channels.index(forKey: name) else { return .refused(.unknownChannel) }
+        return body(&channels.values[index])
     }
 
-    private mutating func move(_ name: String, through position: EntryPosition) -> DeliveryChangeOutcome {
+    private mutating func advance(_ name: String, through position: EntryPosition) -> DeliveryChangeOutcome {
         guard let channel = channels[name] else {
-            // Channels of webhooks come with these: a late word of one that is gone must not bring it back.
+            // Only a new webhook creates its channel. A late report for a removed one must not bring it back.
             if name.hasPrefix(ChannelProgress.webhookPrefix) { return .refused(.unknownChannel) }
             guard channels.count < Self.channelsKept else { return .refused(.tooManyChannels) }
             channels[name] = ChannelProgress(position: position)
@@ -63,8 +64,8 @@ public struct DeliveryState: Sendable, Equatable {
         return .changed
     }
 
-    private mutating func note(_ failure: FailedDelivery, in name: String) -> DeliveryChangeOutcome {
-        with(name) { channel in
+    private mutating func record(_ failure: FailedDelivery, in name: String) -> DeliveryChangeOutcome {
+        updateChannel(name) { channel in
             if channel.failures.contains(failure) { return .unchanged }
             channel.failures.removeAll { $0.position == failure.position }
             channel.failures.append(failure)
@@ -76,7 +77,7 @@ public struct DeliveryState: Sendable, Equatable {
         }
     }
 
-    private mutating func put(
+    private mutating func putWebhook(
         _ name: String, _ url: String, _ secret: [UInt8]?, _ nextSecret: [UInt8]?, _ isEnabled: Bool,
         _ subscription: Subscription, _ from: EntryPosition, _ author: String, _ time: Int64
     ) -> DeliveryChangeOutcome {
@@ -114,7 +115,8 @@ extension DeliveryState {
     }
 
     init(from reader: inout ByteReader) throws(MalformedBytes) {
-        let count = try reader.readCount(elementsOfAtLeast: 2 + ChannelProgress.minimumByteCount)
+        let nameLengthBytes = MemoryLayout<UInt16>.size
+        let count = try reader.readCount(elementsOfAtLeast: nameLengthBytes + ChannelProgress.minimumByteCount)
         for _ in 0..<count {
             let name = try reader.readString(where: ChannelProgress.isValid(name:))
             channels[name] = try ChannelProgress(from: &reader)
@@ -127,18 +129,19 @@ extension DeliveryState {
     }
 }
 
-/// One way on which alerts, or dead letters, leave the cluster: how far it has come, and what it has given up.
+/// The progress of one channel by which events or dead letters leave the cluster, and the deliveries that it has given
+/// up.
 public struct ChannelProgress: Sendable, Equatable {
-    /// Through here everything is delivered, or given up.
+    /// Everything through this position is delivered or given up. It never moves back.
     public internal(set) var position: EntryPosition
     /// Oldest first; at most `failuresKept`.
     public internal(set) var failures: [FailedDelivery] = []
-    /// Failures that made room for newer ones.
+    /// The number of failures that were dropped to make room for newer ones.
     public internal(set) var dropped: UInt64 = 0
 
     public static let failuresKept = 1_000
     public static let maximumNameBytes = 64
-    /// Of the channels of webhooks, which come and go with these.
+    /// The name of a webhook's channel begins with this.
     public static let webhookPrefix = "webhook:"
 
     /// 1...64 bytes of a-z, 0-9, `-`, `_` and `:`.
@@ -157,12 +160,12 @@ public struct ChannelProgress: Sendable, Equatable {
 
 /// A delivery that was given up.
 public struct FailedDelivery: Sendable, Equatable {
-    /// Of what was to be delivered.
+    /// The position of the event that was to be delivered.
     public let position: EntryPosition
-    /// The transaction that it is about; nil: it is about none.
+    /// The transaction that the event is about, if any.
     public let id: TransactionID?
     public let attempts: UInt32
-    /// For people; at most `maximumReasonBytes` bytes.
+    /// An explanation for people, of at most `maximumReasonBytes` bytes.
     public let reason: String
     /// Microseconds since 1970 UTC.
     public let failedAtMicroseconds: Int64

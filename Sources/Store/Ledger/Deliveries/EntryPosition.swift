@@ -1,11 +1,11 @@
 public import Basics
 public import Raft
 
-/// A place among what entries of the log brought of one kind (alerts, dead letters): the entry, and the place within
-/// it. Written "index.ordinal".
+/// The position of an event, such as an alert or a dead letter, in the log: its entry, and its ordinal among that
+/// entry's events of the same kind. It is written "index.ordinal".
 public struct EntryPosition: Hashable, Comparable, Sendable {
     public let index: LogIndex
-    /// From 0.
+    /// The first event of an entry has the ordinal 0.
     public let ordinal: UInt32
 
     public init(index: LogIndex, ordinal: UInt32) {
@@ -13,10 +13,10 @@ public struct EntryPosition: Hashable, Comparable, Sendable {
         self.ordinal = ordinal
     }
 
-    /// Before everything.
+    /// The position before all events.
     public static let start = EntryPosition(index: .zero, ordinal: 0)
 
-    /// Behind everything of this entry and of those before it.
+    /// The position behind all events of this entry and of those before it.
     public static func end(of index: LogIndex) -> EntryPosition { EntryPosition(index: index, ordinal: .max) }
 
     /// The position just before this one; `start` for `start`.
@@ -36,7 +36,8 @@ extension EntryPosition: CustomStringConvertible {
     /// Reads what `description` writes; nil for anything else: a position has one way to be written.
     public init?(_ text: some StringProtocol) {
         let parts = text.split(separator: ".", omittingEmptySubsequences: false)
-        guard parts.count == 2, let index = UInt64(parts[0]), let ordinal = UInt32(parts[1]),
+        guard parts.count == 2, let indexText = parts.first, let ordinalText = parts.last,
+            let index = UInt64(indexText), let ordinal = UInt32(ordinalText),
             "\(index).\(ordinal)" == text
         else { return nil }
         self.init(index: LogIndex(index), ordinal: ordinal)

@@ -1,19 +1,19 @@
 public import Basics
 public import Detection
 
-/// What leaves the cluster. No log entry has both kinds, so a position names one event.
+/// The kinds of events that leave the cluster. No log entry has both kinds, so a position names one event.
 public enum DeliveryEvent: UInt8, Sendable, CaseIterable, ByteCodable {
     case alert
     /// An analyst's verdict, or a reported label.
     case label
 
-    /// As the API spells it.
+    /// The name in the API.
     public var name: String { self == .alert ? "alert" : "label" }
 }
 
 /// The events that a receiver gets.
 public struct Subscription: Sendable, Hashable {
-    /// For each kind that is wanted, the position after which it is.
+    /// For each subscribed kind, the position after which its events are delivered.
     private var starts: [DeliveryEvent: EntryPosition] = [:]
     public var filter = DeliveryFilter()
     public var format = DeliveryFormat.json
@@ -39,10 +39,10 @@ public struct DeliveryFilter: Sendable, Hashable {
 
     public var decisions: [Decision] = []
     public var kinds: [EventKind] = []
-    /// Codes of reasons.
+    /// The codes of reasons.
     public var rules: [String] = []
     public var minimumScore: Float?
-    /// Does not apply to alerts.
+    /// This condition does not apply to alerts.
     public var labels: [Verdict] = []
 
     public init() {}
@@ -60,13 +60,13 @@ public struct DeliveryFilter: Sendable, Hashable {
     }
 }
 
-/// What is nil stays as it is, so a client that does not know subscriptions changes none.
+/// A change of a `Subscription`. A property that is nil stays as it is.
 public struct SubscriptionChange: Sendable, Equatable {
     public let events: [DeliveryEvent]?
     public let filter: DeliveryFilter?
     public let format: DeliveryFormat?
 
-    /// Nil if all are.
+    /// Fails if all three are nil.
     public init?(events: [DeliveryEvent]?, filter: DeliveryFilter?, format: DeliveryFormat? = nil) {
         guard events != nil || filter != nil || format != nil else { return nil }
         self.format = format

@@ -7,11 +7,11 @@ public struct Webhook: Sendable, Equatable {
     public let name: String
     /// 1...`maximumURLBytes` bytes of visible ASCII. Each node decides by its configuration whether it may be called.
     public let url: String
-    /// What deliveries are signed with; sealed, see `WebhookSecret`.
+    /// The secret that signs deliveries. It is sealed: see `WebhookSecret`.
     public internal(set) var secret: [UInt8]
-    /// Signs too, while the secret is being changed; sealed in the same way.
+    /// A second secret that signs too while the secret is being changed. It is sealed in the same way.
     public internal(set) var nextSecret: [UInt8]?
-    /// Nothing is delivered while it is not, and nothing is lost: deliveries go on from where they were.
+    /// A disabled webhook gets nothing and loses nothing: deliveries later continue from where they were.
     public let isEnabled: Bool
     public let subscription: Subscription
     public let createdBy: String
@@ -21,21 +21,24 @@ public struct Webhook: Sendable, Equatable {
 
     public static let maximumNameBytes = 48
     public static let maximumURLBytes = 2_048
+    private static let visibleASCII = UInt8(ascii: "!")...UInt8(ascii: "~")
+    /// A version has 48 bits, so it is exact as a number of JSON.
+    private static let versionBytes = 6
 
     public static func isValid(name: String) -> Bool {
         1...maximumNameBytes ~= name.utf8.count && ChannelProgress.isPlain(name)
     }
 
     public static func isValid(url: String) -> Bool {
-        1...maximumURLBytes ~= url.utf8.count && url.utf8.allSatisfy { 0x21...0x7E ~= $0 }
+        1...maximumURLBytes ~= url.utf8.count && url.utf8.allSatisfy { visibleASCII ~= $0 }
     }
 
-    /// Differs after each change, and fits into a number of JSON.
+    /// A hash of the webhook, which differs after each change.
     public var version: UInt64 {
-        SHA256Digest(of: encoded).bytes.prefix(6).reduce(0) { $0 << 8 | UInt64($1) }
+        SHA256Digest(of: encoded).bytes.prefix(Self.versionBytes).reduce(0) { $0 << UInt8.bitWidth | UInt64($1) }
     }
 
-    /// Of its deliveries.
+    /// The name of the channel that tracks its deliveries.
     public var channel: String { Self.channel(of: name) }
 
     public static func channel(of name: String) -> String { ChannelProgress.webhookPrefix + name }
@@ -43,11 +46,11 @@ public struct Webhook: Sendable, Equatable {
 
 /// What a webhook's deliveries are signed with.
 public enum WebhookSecret {
-    /// Of the text.
+    /// The allowed sizes of a secret before sealing.
     public static let byteCounts = 16...256
     static let maximumSealedBytes = byteCounts.upperBound + Sealer.overhead
 
-    /// Sealed for this webhook: it opens for no other.
+    /// Seals the secret for this webhook, so that it opens for no other.
     public static func seal(_ secret: [UInt8], of name: String, _ sealer: Sealer) -> [UInt8] {
         precondition(byteCounts ~= secret.count, "a secret is bounded")
         return sealer.seal(secret, associatedData: Array(name.utf8))
@@ -83,13 +86,20 @@ extension Webhook: ByteCodable {
     }
 }
 
+/// The bits of the byte that begins a webhook's options. The next secret and the subscription follow if their bits are
+/// set.
+private enum WebhookFlag {
+    static let isEnabled: UInt8 = 1
+    static let hasNextSecret: UInt8 = 2
+    static let hasSubscription: UInt8 = 4
+    static let all = isEnabled | hasNextSecret | hasSubscription
+}
+
 extension ByteWriter {
-    /// Bit 0 of a byte is `isEnabled`, bit 1 announces a next secret and bit 2 a subscription. Without these two it is the
-    /// format of version 0.1.
     mutating func write(isEnabled: Bool, nextSecret: [UInt8]?, subscription: (some ByteCodable)?) {
-        var flags: UInt8 = isEnabled ? 1 : 0
-        if nextSecret != nil { flags |= 2 }
-        if subscription != nil { flags |= 4 }
+        var flags: UInt8 = isEnabled ? WebhookFlag.isEnabled : 0
+        if nextSecret != nil { flags |= WebhookFlag.hasNextSecret }
+        if subscription != nil { flags |= WebhookFlag.hasSubscription }
         write(flags)
         if let nextSecret { writeBlock(nextSecret) }
         subscription?.encode(into: &self)
@@ -101,9 +111,12 @@ extension ByteReader {
         isEnabled: Bool, nextSecret: [UInt8]?, subscription: Wanted?
     ) {
         let flags = try read(UInt8.self)
-        guard flags < 8 else { throw MalformedBytes(offset: offset, reason: "a webhook with the flags \(flags)") }
-        let nextSecret = flags & 2 != 0 ? try readWebhookSecret() : nil
-        return (flags & 1 != 0, nextSecret, flags & 4 != 0 ? try Wanted(from: &self) : nil)
+        guard flags <= WebhookFlag.all else {
+            throw MalformedBytes(offset: offset, reason: "a webhook with the flags \(flags)")
+        }
+        let nextSecret = flags & WebhookFlag.hasNextSecret != 0 ? try readWebhookSecret() : nil
+        let subscription = flags & WebhookFlag.hasSubscription != 0 ? try Wanted(from: &self) : nil
+        return (flags & WebhookFlag.isEnabled != 0, nextSecret, subscription)
     }
 
     mutating func readWebhookSecret() throws(MalformedBytes) -> [UInt8] {

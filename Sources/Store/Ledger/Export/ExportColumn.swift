@@ -1,4 +1,4 @@
-/// A column of an export. Those of a payment have the names that `POST /transactions` takes.
+/// A column of an export. The columns for a payment's fields have the names that `POST /transactions` accepts.
 public enum ExportColumn: Equatable, Sendable {
     /// What the cluster knows of a payment beside its fields.
     public enum Result: String, CaseIterable, Sendable {
@@ -21,7 +21,7 @@ public enum ExportColumn: Equatable, Sendable {
     public static let countIn0_2 = 23
     public static let countIn0_3 = 29
 
-    /// Programs rely on the places of released columns, so a field of a later version must follow the course.
+    /// Programs rely on the positions of the columns, so a new field must follow the course.
     public static let all: [ExportColumn] = {
         let first: [PaymentField] = [
             .transactionID, .occurredAt, .userID, .amount, .currency, .merchant, .merchantID, .location, .deviceID, .ip,

@@ -8,7 +8,7 @@ public import Basics
 public enum JobBookmark: Change {
     public static let kind = ChangeKind("bookmarks of jobs", tag: 30)
 
-    /// Nil between two passes, as in the next case.
+    /// In both cases, the position is nil between two passes.
     case retention(RetentionPosition?)
     case erasureSweep(ErasureSweepPosition?)
 
@@ -34,7 +34,7 @@ public struct JobBookmarks: Sendable, Equatable {
     }
 }
 
-/// It names no payment, because an erasure would have to find that here.
+/// How far a pass of retention has come. It names no payment, because an erasure would have to find that here.
 public struct RetentionPosition: Sendable, Equatable {
     /// The pass is void under another policy.
     public let policy: RetentionPolicy

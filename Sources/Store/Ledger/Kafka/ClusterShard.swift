@@ -15,10 +15,10 @@ public struct ClusterShard: Sendable, Equatable, CustomStringConvertible {
     /// A cluster that shares nothing.
     public static let whole = ClusterShard(number: 0, of: 1)
 
-    /// From 0.
+    /// The first shard has the number 0.
     public let number: Int
     public let count: Int
-    /// Nil: the cluster can't tell whose a customer is.
+    /// Without it, the cluster does not know which shard a customer belongs to.
     public let partitioner: Partitioner?
 
     public init(number: Int, of count: Int, partitioner: Partitioner? = nil) {

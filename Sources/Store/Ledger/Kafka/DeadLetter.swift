@@ -1,28 +1,29 @@
 public import Basics
 public import Security
 
-/// A record of a stream that could not be taken, and why. It counts as taken: its offset has passed.
+/// A record of a stream that could not be accepted, and why. It counts as consumed: the partition's offset has passed
+/// it.
 public struct DeadLetter: Sendable, Equatable {
-    /// In its partition.
+    /// The record's offset in its partition.
     public let offset: Int64
-    /// For programs: 1...`maximumReasonBytes` of a-z, 0-9 and `_`.
+    /// A code for programs: 1...`maximumReasonBytes` of a-z, 0-9 and `_`.
     public let reason: String
-    /// For people; at most `maximumDetailBytes` bytes.
+    /// An explanation for people, of at most `maximumDetailBytes` bytes.
     public let detail: String
-    /// The record was a good one, but its id belongs to another: `content` is then its `TransactionBody`, sealed as in
-    /// `LedgerRecord`. Nil: `content` is a `DeadLetterContent`.
+    /// It is set if the record was valid, but its id belongs to another payment. `content` is then its
+    /// `TransactionBody`, sealed as in `LedgerRecord`. Otherwise `content` is a `DeadLetterContent`.
     public let transactionID: TransactionID?
-    /// Sealed.
+    /// The content is always sealed.
     public var content: [UInt8]
 
     public static let maximumReasonBytes = 64
     public static let maximumDetailBytes = 512
-    /// Of the sealed content.
+    /// The largest content, after sealing.
     public static let maximumContentBytes = DeadLetterContent.byteLimit + Sealer.overhead
 
-    /// A record with the id of another one that has other content.
+    /// The reason for a record with the id of another one that has other content.
     public static let idReused = "id_reused"
-    /// An outcome or a label of a payment that is not stored.
+    /// The reason for an outcome or a label of a payment that is not stored.
     static let unknownTransaction = "unknown_transaction"
 
     public init(
@@ -69,7 +70,7 @@ extension DeadLetter: ByteCodable {
     }
 }
 
-/// A record as it came, kept so that people can look into it: sealed, because it may be a payment with a fault.
+/// A record as it arrived, kept so that people can inspect it. It is sealed, because it may be a faulty payment.
 ///
 ///     0  version, 1
 ///     1  what follows: 1 a key, 2 a value, 8 notes; 4: something was cut off
@@ -95,21 +96,33 @@ public struct DeadLetterContent: Sendable, Equatable {
     public let key: [UInt8]?
     public let headers: [Header]
     public let value: [UInt8]?
-    /// Of the value as it came.
+    /// The size of the value before anything was cut off.
     public let valueByteCount: Int
     public private(set) var isCut: Bool
     public let notes: DeadLetterNotes?
 
     public static let byteLimit = 65_536
     private static let version: UInt8 = 1
+    /// The bytes beside the key, headers, value and notes: version, flags, and four counts and lengths.
     private static let frontByteCount = 16
     private static let headerCountLimit = 64
+    /// The bytes of a header beside its name and value: their two lengths, and whether it has a value.
+    private static let headerOverheadBytes = 7
+    /// The writer reserves so many bytes beside those of the value.
+    private static let reservedBytes = 64
 
-    /// A record as the stream gave it; cuts off what is too much.
+    private enum Flag {
+        static let hasKey: UInt8 = 1
+        static let hasValue: UInt8 = 2
+        static let isCut: UInt8 = 4
+        static let hasNotes: UInt8 = 8
+    }
+
+    /// Keeps a record as the stream gave it, and cuts off what exceeds `byteLimit`.
     public init(key: [UInt8]?, headers: [Header] = [], value: [UInt8]?, notes: DeadLetterNotes? = nil) {
         self.notes = notes
         var left = Self.byteLimit - Self.frontByteCount - (notes?.encoded.count ?? 0)
-        func take(_ bytes: [UInt8]?, _ isCut: inout Bool) -> [UInt8]? {
+        func truncate(_ bytes: [UInt8]?, _ isCut: inout Bool) -> [UInt8]? {
             guard let bytes else { return nil }
             let kept = Array(bytes.prefix(max(0, left)))
             if kept.count < bytes.count { isCut = true }
@@ -117,10 +130,10 @@ public struct DeadLetterContent: Sendable, Equatable {
             return kept
         }
         var isCut = false
-        self.key = take(key, &isCut)
+        self.key = truncate(key, &isCut)
         var kept: [Header] = []
         for header in headers {
-            let cost = header.name.utf8.count + 7 + (header.value?.count ?? 0)
+            let cost = header.name.utf8.count + Self.headerOverheadBytes + (header.value?.count ?? 0)
             guard kept.count < Self.headerCountLimit, header.name.utf8.count <= Int(UInt16.max), cost <= left else {
                 isCut = true
                 break
@@ -129,7 +142,7 @@ public struct DeadLetterContent: Sendable, Equatable {
             kept.append(header)
         }
         self.headers = kept
-        self.value = take(value, &isCut)
+        self.value = truncate(value, &isCut)
         valueByteCount = value?.count ?? 0
         self.isCut = isCut
     }
@@ -140,7 +153,7 @@ public struct DeadLetterContent: Sendable, Equatable {
         return content
     }
 
-    /// Sealed for its place in the stream: it opens nowhere else.
+    /// Seals the content for its partition and offset, so that it opens for no other.
     public func seal(at offset: Int64, of partition: StreamPartition, _ sealer: Sealer) -> [UInt8] {
         sealer.seal(encoded, associatedData: Self.origin(offset, partition))
     }
@@ -152,10 +165,14 @@ public struct DeadLetterContent: Sendable, Equatable {
     }
 
     private var encoded: [UInt8] {
-        var writer = ByteWriter(reservingCapacity: 64 + (value?.count ?? 0))
+        var writer = ByteWriter(reservingCapacity: Self.reservedBytes + (value?.count ?? 0))
         writer.write(Self.version)
-        let flags: UInt8 = (key == nil ? 0 : 1) | (value == nil ? 0 : 2) | (isCut ? 4 : 0)
-        writer.write(notes == nil ? flags : flags | 8)
+        var flags: UInt8 = 0
+        if key != nil { flags |= Flag.hasKey }
+        if value != nil { flags |= Flag.hasValue }
+        if isCut { flags |= Flag.isCut }
+        if notes != nil { flags |= Flag.hasNotes }
+        writer.write(flags)
         writer.write(UInt32(clamping: valueByteCount))
         if let key { writer.writeBlock(key) }
         writer.write(UInt16(headers.count))
@@ -174,16 +191,16 @@ public struct DeadLetterContent: Sendable, Equatable {
         guard version == Self.version else { throw MalformedBytes(offset: 0, reason: "version \(version) is unknown") }
         let flags = try reader.read(UInt8.self)
         valueByteCount = Int(try reader.read(UInt32.self))
-        isCut = flags & 4 != 0
-        key = flags & 1 == 0 ? nil : Array(try reader.readBlock())
+        isCut = flags & Flag.isCut != 0
+        key = flags & Flag.hasKey == 0 ? nil : Array(try reader.readBlock())
         var headers: [Header] = []
         for _ in 0..<(try reader.read(UInt16.self)) {
             let name = try reader.readString()
             headers.append(Header(name: name, value: try reader.readOptional()))
         }
         self.headers = headers
-        value = flags & 2 == 0 ? nil : Array(try reader.readBlock())
-        notes = flags & 8 == 0 ? nil : try DeadLetterNotes(from: &reader)
+        value = flags & Flag.hasValue == 0 ? nil : Array(try reader.readBlock())
+        notes = flags & Flag.hasNotes == 0 ? nil : try DeadLetterNotes(from: &reader)
         try reader.expectEnd()
     }
 
@@ -193,8 +210,8 @@ public struct DeadLetterContent: Sendable, Equatable {
 }
 
 extension String {
-    /// As much of the text as takes so many bytes of UTF-8, in whole letters, and without zeros, which a database does
-    /// not take.
+    /// The longest beginning of the text that fits into so many bytes of UTF-8, in whole Unicode scalars. Zeros are
+    /// left out, because PostgreSQL refuses them in a text.
     package func bounded(toBytes limit: Int) -> String {
         var kept = ""
         var bytes = 0

@@ -1,14 +1,14 @@
 public import Basics
 
-/// What a replay and an erasure need to know about a dead letter beside its record. From version 0.4 on.
+/// What a replay and an erasure need to know about a dead letter beside its record.
 ///
-/// Every node must erase the same letters, whatever its settings are. So the reader notes what its mapping has found.
+/// Every node must erase the same letters, whatever its settings are. So the reader stores what its mapping has found.
 public struct DeadLetterNotes: Sendable, Equatable, ByteCodable {
     /// No customer's id and no reference is longer.
     private static let maximumIDBytes = 2_048
     private static let maximumPaymentNames = 8
 
-    /// The record's.
+    /// The timestamp of the record.
     public let timestampMilliseconds: Int64?
     /// The record has a form of its own, in which `user_id` need not be the customer.
     public let isMapped: Bool

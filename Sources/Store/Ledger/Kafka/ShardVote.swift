@@ -1,9 +1,9 @@
 public import Basics
 
-/// A node's `kafka.shard`, `kafka.shards` and `kafka.partitioner`. From version 0.4 on.
+/// A node's `kafka.shard`, `kafka.shards` and `kafka.partitioner`.
 ///
-/// One node with a wrong file must not read another cluster's partitions or take its customers. So the nodes vote, and all
-/// follow the last setting that had a majority. A cluster whose nodes never had shards has no votes.
+/// One node with a wrong file must not read another cluster's partitions or accept its customers. So the nodes vote,
+/// and all follow the last setting that had a majority. A cluster whose nodes never had shards has no votes.
 public struct ShardVote: Change {
     public static let kind = ChangeKind("shards", tag: 26)
 
@@ -42,7 +42,7 @@ public struct ShardVote: Change {
 public struct ShardVotes: Sendable, Equatable {
     /// Nil until a setting has had a majority.
     public private(set) var elected: ClusterShard?
-    /// By node.
+    /// The votes by the number of their node.
     private var votes: [UInt64: ClusterShard] = [:]
 
     public init() {}
@@ -54,17 +54,21 @@ public struct ShardVotes: Sendable, Equatable {
         return trial.count(vote, among: members)
     }
 
-    /// False if nothing has changed.
+    /// Counts the vote, and drops those of former members. Returns false if nothing has changed.
     package mutating func count(_ vote: ShardVote, among members: [UInt64]) -> Bool {
         let before = self
         votes[vote.node] = vote.shard
         votes = votes.filter { members.contains($0.key) }
-        if 2 * votes.values.count(where: { $0 == vote.shard }) > Set(members).count { elected = vote.shard }
+        let supporters = votes.values.count { $0 == vote.shard }
+        if supporters > Set(members).count / 2 { elected = vote.shard }
         return self != before
     }
 }
 
 extension ShardVotes: ByteCodable {
+    /// A node's number, and a shard without a partitioner.
+    private static let minimumVoteBytes = 13
+
     public func encode(into writer: inout ByteWriter) {
         writer.put(elected, UInt32(votes.count))
         for (node, shard) in votes.sorted(by: { $0.key < $1.key }) { writer.put(node, shard) }
@@ -72,7 +76,7 @@ extension ShardVotes: ByteCodable {
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
         elected = try reader.readOptional()
-        for _ in 0..<(try reader.readCount(elementsOfAtLeast: 13)) {
+        for _ in 0..<(try reader.readCount(elementsOfAtLeast: Self.minimumVoteBytes)) {
             let node = try reader.read(UInt64.self)
             votes[node] = try ClusterShard(from: &reader)
         }

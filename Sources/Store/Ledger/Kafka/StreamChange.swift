@@ -5,7 +5,7 @@ public struct StreamChange: Change {
     public static let kind = ChangeKind("offsets of Kafka", tag: 7, plain: 10, reply: 11)
 
     public let partition: StreamPartition
-    /// The ledger goes on there; nil: it forgets the partition, and takes whatever comes of it next.
+    /// Where the ledger continues. With nil it forgets the partition, and accepts whichever range of it comes next.
     public let position: StreamPosition?
 
     public init(partition: StreamPartition, position: StreamPosition?) {
@@ -19,7 +19,8 @@ public struct StreamChange: Change {
 
     /// A reader that sets where a partition starts has the condition that it is unknown.
     public func prepare(for state: ControlState, by leader: LeaderView) -> StreamChangeOutcome? {
-        leader.precondition?.holds(for: nil, exists: state.streams[partition] != nil) == false ? .unchanged : nil
+        guard let precondition = leader.precondition else { return nil }
+        return precondition.holds(for: nil, exists: state.streams[partition] != nil) ? nil : .unchanged
     }
 
     public func apply(to state: inout ControlState, _ entry: ChangeEntry) -> StreamChangeOutcome {
@@ -29,15 +30,15 @@ public struct StreamChange: Change {
             return .refused(.tooManyStreams(limit: StreamOffsets.partitionsKept))
         }
         state.streams.positions[partition] = position
-        state.privacy.unread.moved(self, from: previous)
+        state.privacy.unread.apply(self, from: previous)
         return .changed(previous: previous)
     }
 }
 
 public enum StreamChangeOutcome: ChangeOutcome {
-    /// Nil: the partition was not known.
+    /// `previous` is nil if the partition was not known.
     case changed(previous: StreamPosition?)
-    /// It was so already.
+    /// The partition already had this position.
     case unchanged
     case refused(StreamRefusal)
 

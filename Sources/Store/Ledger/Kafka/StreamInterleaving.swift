@@ -1,12 +1,13 @@
 import Basics
 
-/// What a proposed group has beside its first stretch if its records come from several partitions. From version 0.4 on.
+/// What a proposed group has beside its first range if its records come from several partitions.
 ///
-/// Counters need payments in the order of time, so the records alternate between the partitions. The ledger takes all
-/// stretches or none. In the log each stretch is a `LedgerGroup`, and the first one has all records.
+/// Counters need payments in the order of time, so the records alternate between the partitions. The ledger accepts all
+/// ranges or none. In the log each range is a `LedgerGroup`, and the first one has all records.
 package struct StreamInterleaving: Sendable, Equatable {
-    package var further: [StreamOrigin]
-    /// For each record the index of its stretch, where the group's first one is 0.
+    /// The origins after the first, which is `ProposedGroup.stream`.
+    package var otherOrigins: [StreamOrigin]
+    /// For each record, the index of its origin. The group's first origin has the index 0.
     let order: [UInt16]
     /// Earlier records may still be unread. Each payment gets a reason that says so.
     let isOutOfOrder: Bool
@@ -14,7 +15,7 @@ package struct StreamInterleaving: Sendable, Equatable {
 
 extension ProposedGroup {
     /// - Parameters:
-    ///   - origins: at least one, each of another partition. With only one, in order, every version reads the group.
+    ///   - origins: at least one, each of another partition.
     ///   - order: for each record the index of its origin.
     public init(
         origins: [StreamOrigin], order: [UInt16], records: [ProposedRecord], mayBeKnown: Bool,
@@ -23,13 +24,14 @@ extension ProposedGroup {
         self.init(records: records, mayBeKnown: mayBeKnown)
         stream = origins[0]
         if origins.count > 1 || isOutOfOrder {
-            interleaving = StreamInterleaving(further: Array(origins[1...]), order: order, isOutOfOrder: isOutOfOrder)
+            interleaving = StreamInterleaving(
+                otherOrigins: Array(origins[1...]), order: order, isOutOfOrder: isOutOfOrder)
         }
         precondition(hasOffsetForEachRecord, "a record without an offset, or an offset of no record")
     }
 
-    /// The group's stretches. Empty if a request brought it.
-    public var origins: [StreamOrigin] { stream.map { [$0] + (interleaving?.further ?? []) } ?? [] }
+    /// The group's ranges with their records. Empty if a request brought the group.
+    public var origins: [StreamOrigin] { stream.map { [$0] + (interleaving?.otherOrigins ?? []) } ?? [] }
 
     public var isOutOfOrder: Bool { interleaving?.isOutOfOrder ?? false }
 
@@ -44,20 +46,23 @@ extension ProposedGroup {
 
     var hasOffsetForEachRecord: Bool {
         guard let interleaving else { return stream?.offsets.count == records.count }
-        var left = origins.map(\.offsets.count)
+        var unmatched = origins.map(\.offsets.count)
         for index in interleaving.order {
-            guard index < left.count else { return false }
-            left[Int(index)] -= 1
+            guard index < unmatched.count else { return false }
+            unmatched[Int(index)] -= 1
         }
-        return interleaving.order.count == records.count && left.allSatisfy { $0 == 0 }
-            && Set(origins.map(\.range.partition)).count == left.count
+        return interleaving.order.count == records.count && unmatched.allSatisfy { $0 == 0 }
+            && Set(origins.map(\.range.partition)).count == unmatched.count
     }
 }
 
 extension StreamInterleaving {
+    /// A lower bound for an encoded origin, which lets the decoder refuse an impossible count.
+    private static let minimumOriginBytes = 40
+
     func encode(into writer: inout ByteWriter) {
-        writer.put(isOutOfOrder, order, UInt32(further.count))
-        for origin in further {
+        writer.put(isOutOfOrder, order, UInt32(otherOrigins.count))
+        for origin in otherOrigins {
             writer.put(origin.range.lastRecord != nil, !origin.range.waits.isEmpty)
             origin.encode(into: &writer)
         }
@@ -66,11 +71,11 @@ extension StreamInterleaving {
     init(from reader: inout ByteReader) throws(MalformedBytes) {
         isOutOfOrder = try reader.next()
         order = try reader.readArray()
-        further = []
-        for _ in 0..<(try reader.readCount(elementsOfAtLeast: 40)) {
+        otherOrigins = []
+        for _ in 0..<(try reader.readCount(elementsOfAtLeast: Self.minimumOriginBytes)) {
             let hasLastRecord: Bool = try reader.next()
             let hasWaits: Bool = try reader.next()
-            further.append(try StreamOrigin(from: &reader, hasLastRecord: hasLastRecord, hasWaits: hasWaits))
+            otherOrigins.append(try StreamOrigin(from: &reader, hasLastRecord: hasLastRecord, hasWaits: hasWaits))
         }
     }
 }

@@ -2,25 +2,25 @@ public import Basics
 
 /// How far the ledger has come in one partition.
 public struct StreamPosition: Sendable, Equatable {
-    /// As in `StreamRange`.
+    /// See `StreamRange.clusterID`.
     public let clusterID: String
-    /// Everything before it has been taken.
+    /// Every record before this offset is consumed, or is in `waiting`.
     public let nextOffset: Int64
-    /// The last record that was taken. Nil after an operator has set the offset.
+    /// The last record that was consumed. Nil after an operator has set the offset.
     public fileprivate(set) var lastRecord: RecordMark?
     /// The rising offsets of the records that wait: see `StreamWaits`. An operator who sets the offset ends their wait.
     public fileprivate(set) var waiting: [Int64] = []
 
     public init(clusterID: String, nextOffset: Int64) {
-        precondition(StreamRange.isValid(clusterID: clusterID) && nextOffset >= 0, "no place in a stream")
+        precondition(StreamRange.isValid(clusterID: clusterID) && nextOffset >= 0, "no position in a stream")
         self.clusterID = clusterID
         self.nextOffset = nextOffset
     }
 }
 
-/// Why a stretch of a stream was not taken. Nothing has changed.
+/// Why a range of a stream was refused. Nothing has changed.
 public enum StreamRefusal: Error, Sendable, Equatable, CustomStringConvertible {
-    /// The ledger goes on elsewhere: what lies before `next` has been taken, what lies at and after it has not.
+    /// The ledger continues elsewhere: it has consumed the records before `next`, and none from there on.
     case offsetConflict(next: Int64)
     /// The ledger knows another stream under this name: the topic is in another cluster now, or is another one. Only an
     /// operator can say what that means.
@@ -38,10 +38,15 @@ public enum StreamRefusal: Error, Sendable, Equatable, CustomStringConvertible {
     }
 }
 
-/// How far the ledger has come in each partition. Part of the replicated fold: offsets move in the entry that brings
-/// the records, so a record counts once, however often and by however many nodes it is brought.
+/// How far the ledger has come in each partition.
+///
+/// The offsets are part of the replicated state, and move in the same entry that brings the records. A range is
+/// accepted only if it continues exactly where the previous one ended. So a record counts once, however often and by
+/// however many nodes it is proposed.
 public struct StreamOffsets: Sendable, Equatable {
     public static let partitionsKept = 4_096
+    /// A lower bound for a partition and its position, which lets the decoder refuse an impossible count.
+    private static let minimumPartitionBytes = 18
 
     var positions: [StreamPartition: StreamPosition] = [:]
 
@@ -49,12 +54,12 @@ public struct StreamOffsets: Sendable, Equatable {
 
     public subscript(partition: StreamPartition) -> StreamPosition? { positions[partition] }
 
-    /// In order of topic and partition.
+    /// All positions, in the order of topic and partition.
     public var all: [(partition: StreamPartition, position: StreamPosition)] {
         positions.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
     }
 
-    /// Why this stretch can't be taken next; nil: it can. A partition that is not known begins where its first stretch
+    /// Why this range can't be accepted next; nil if it can. A partition that is not known begins where its first range
     /// says.
     func refusal(of range: StreamRange) -> StreamRefusal? {
         guard let known = positions[range.partition] else {
@@ -68,16 +73,16 @@ public struct StreamOffsets: Sendable, Equatable {
         return fits ? nil : .offsetConflict(next: known.nextOffset)
     }
 
-    /// The same for stretches of different partitions, which are taken together.
+    /// The same for ranges of different partitions, which are accepted together.
     func refusal(of origins: [StreamOrigin]) -> StreamRefusal? {
         let unknown = origins.count { positions[$0.range.partition] == nil }
         guard count + unknown <= Self.partitionsKept else { return .tooManyStreams(limit: Self.partitionsKept) }
         return origins.lazy.compactMap { refusal(of: $0.range) }.first
     }
 
-    /// Moves behind a stretch that nothing speaks against.
+    /// Moves the partition's position behind a range, for which `refusal` must be nil.
     mutating func advance(_ range: StreamRange) {
-        precondition(refusal(of: range) == nil, "a stretch of \(range.partition) out of place")
+        precondition(refusal(of: range) == nil, "a range of \(range.partition) does not fit")
         var position = StreamPosition(clusterID: range.clusterID, nextOffset: range.nextOffset)
         position.lastRecord = range.lastRecord ?? positions[range.partition]?.lastRecord
         position.waiting = range.waits.applied(to: positions[range.partition]?.waiting ?? [])!
@@ -95,7 +100,7 @@ extension StreamOffsets {
     }
 
     init(from reader: inout ByteReader) throws(MalformedBytes) {
-        let count = try reader.readCount(elementsOfAtLeast: 18)
+        let count = try reader.readCount(elementsOfAtLeast: Self.minimumPartitionBytes)
         guard count <= Self.partitionsKept else {
             throw MalformedBytes(offset: reader.offset, reason: "\(count) partitions")
         }
@@ -106,7 +111,7 @@ extension StreamOffsets {
         guard positions.count == count else { throw MalformedBytes(offset: reader.offset, reason: "a partition twice") }
     }
 
-    /// The part of the state that version 0.2 added.
+    /// The last records are a part of their own in `ControlState.parts`, in the order of `all`.
     func encodeLastRecords(into writer: inout ByteWriter) {
         for (_, position) in all { writer.writeOptional(position.lastRecord) }
     }
@@ -115,7 +120,7 @@ extension StreamOffsets {
         for (partition, _) in all { positions[partition]!.lastRecord = try reader.readOptional() }
     }
 
-    /// The part of the state that version 0.4 added.
+    /// The waiting offsets are another such part.
     func encodeWaiting(into writer: inout ByteWriter) {
         for (_, position) in all { writer.writeArray(position.waiting) }
     }
@@ -123,7 +128,7 @@ extension StreamOffsets {
     mutating func decodeWaiting(from reader: inout ByteReader) throws(MalformedBytes) {
         for (partition, position) in all {
             let waiting: [Int64] = try reader.readArray()
-            guard waiting.rise(from: 0, through: position.nextOffset - 1) else {
+            guard waiting.areAscending(from: 0, through: position.nextOffset - 1) else {
                 throw MalformedBytes(offset: reader.offset, reason: "records of \(partition) wait out of place")
             }
             positions[partition]!.waiting = waiting

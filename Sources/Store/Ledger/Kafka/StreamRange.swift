@@ -4,7 +4,7 @@ public import Basics
 public struct StreamPartition: Hashable, Comparable, Sendable, CustomStringConvertible {
     /// 1...249 of the characters that Kafka allows: A-Z, a-z, 0-9, `.`, `_` and `-`.
     public let topic: String
-    /// From 0.
+    /// The first partition has the number 0.
     public let number: Int32
 
     public static let maximumTopicBytes = 249
@@ -34,17 +34,20 @@ public struct StreamPartition: Hashable, Comparable, Sendable, CustomStringConve
     public var description: String { "\(topic)[\(number)]" }
 }
 
-/// Where the records of a group come from: a stretch of one partition. Offsets within it may be missing (transaction
-/// markers, compaction), so `expectedOffset` says what fits where, and no counting does.
+/// The range of one partition that the records of a group come from.
+///
+/// Offsets may be missing because of transaction markers and compaction. So the ledger can't count records to see
+/// whether a range continues the previous one, and compares `expectedOffset` instead.
 public struct StreamRange: Sendable, Equatable {
     public let partition: StreamPartition
-    /// Which stream of that name it is: the Kafka cluster's id, or whatever else becomes another one when the topic
-    /// does. 1...`maximumClusterIDBytes` bytes.
+    /// Distinguishes topics of the same name. It is the Kafka cluster's id, or anything else that changes when the
+    /// topic is replaced, and has 1...`maximumClusterIDBytes` bytes.
     public let clusterID: String
-    /// Where the source went on from: the next offset after all that it has given before.
+    /// Where the reader continued: the `nextOffset` of the previous range.
     public let expectedOffset: Int64
-    /// Of the first and the last record, whatever became of them. `expectedOffset` <= `firstOffset` <= `lastOffset`.
-    /// A stretch that only ends waits is empty: its `lastOffset` is the one before `expectedOffset`.
+    /// The offsets of the first and the last record, whatever became of them. `expectedOffset` <= `firstOffset` <=
+    /// `lastOffset`, except that a range that only ends waits is empty: its `lastOffset` is the one before
+    /// `expectedOffset`.
     public let firstOffset: Int64
     public let lastOffset: Int64
     /// Nil if the range holds only transaction markers.
@@ -66,13 +69,13 @@ public struct StreamRange: Sendable, Equatable {
         self.waits = waits
         precondition(
             Self.isValid(clusterID: clusterID) && hasValidOffsets,
-            "no stretch of \(partition): \(firstOffset) to \(lastOffset) after \(expectedOffset)")
+            "no range of \(partition): \(firstOffset) to \(lastOffset) after \(expectedOffset)")
     }
 
-    /// Where the next stretch must go on.
+    /// Where the next range must continue.
     public var nextOffset: Int64 { lastOffset + 1 }
 
-    /// The same without beginning these waits.
+    /// The same range, without beginning the waits at these offsets.
     func withoutWaits(at offsets: Set<Int64>) -> StreamRange {
         guard !offsets.isEmpty else { return self }
         return StreamRange(
@@ -85,50 +88,55 @@ public struct StreamRange: Sendable, Equatable {
 
     private var hasValidOffsets: Bool {
         guard 0 <= expectedOffset, expectedOffset <= firstOffset, lastOffset < .max else { return false }
-        return (firstOffset <= lastOffset || nextOffset == expectedOffset && !waits.ended.isEmpty)
-            && waits.begun.rise(from: firstOffset, through: lastOffset)
-            && waits.ended.rise(from: 0, through: expectedOffset - 1)
+        let onlyEndsWaits = nextOffset == expectedOffset && !waits.ended.isEmpty
+        return (firstOffset <= lastOffset || onlyEndsWaits)
+            && waits.begun.areAscending(from: firstOffset, through: lastOffset)
+            && waits.ended.areAscending(from: 0, through: expectedOffset - 1)
     }
 
     /// The first offset that may have a dead letter.
     var earliestOffset: Int64 { waits.ended.first ?? firstOffset }
 }
 
-/// What a group has beside its records when a stream brought it. Such a group is not taken all or nothing: what has
-/// been taken before is dropped, what can't be taken becomes a dead letter, and the stream goes on behind it.
+/// What a group has beside its records when a stream brought it.
+///
+/// Unlike a request, such a group is not refused because of one record. A duplicate is dropped, a record that can't be
+/// accepted becomes a dead letter, and the stream continues behind it.
 public struct StreamOrigin: Sendable, Equatable {
     public let range: StreamRange
-    /// Of the group's records, rising, within the range.
+    /// The offsets of the group's records. They rise, and lie within the range.
     public let offsets: [Int64]
-    /// Of records that could not even be read, or whose wait ends without effect; in order.
+    /// The records that could not even be read, or whose wait ends without effect, in the order of their offsets.
     public var deadLetters: [DeadLetter]
 
     public init(range: StreamRange, offsets: [Int64], deadLetters: [DeadLetter]) {
         self.range = range
         self.offsets = offsets
         self.deadLetters = deadLetters
-        precondition(hasValidOffsets, "records outside their stretch of \(range.partition)")
+        precondition(hasValidOffsets, "records outside their range of \(range.partition)")
     }
 
     private var hasValidOffsets: Bool {
-        offsets.rise(from: range.firstOffset, through: range.lastOffset)
-            && deadLetters.map(\.offset).rise(from: range.earliestOffset, through: range.lastOffset)
+        offsets.areAscending(from: range.firstOffset, through: range.lastOffset)
+            && deadLetters.map(\.offset).areAscending(from: range.earliestOffset, through: range.lastOffset)
     }
 }
 
-/// What became of a stretch of a stream.
+/// What became of a range of a stream.
 public struct StreamReceipt: Sendable, Equatable {
-    /// The next stretch of the group's first partition must go on there.
+    /// Where the next range of the group's first partition must continue.
     public let nextOffset: Int64
-    /// Records that were new, and those that had been taken before or are of an erased customer.
+    /// The number of records that were new.
     public let accepted: Int
+    /// The number of records that had been accepted before or are of an erased customer.
     public let duplicates: Int
-    /// Those that were given, and those whose ids belong to other records.
+    /// The number of dead letters: those that the group brought, and records whose ids belong to other records.
     public let deadLetters: Int
     /// The indexes of the group's reports that need not wait: see `Admission+Reports`.
     public var settledReports: [UInt32] = []
-    /// How many of `duplicates` are of an erased customer, and how many settled reports were no news. From version 0.5 on.
+    /// How many of `duplicates` are of an erased customer.
     public var erased = 0
+    /// How many of `settledReports` only repeated what was known.
     public var repeatedReports = 0
 
     public init(nextOffset: Int64, accepted: Int, duplicates: Int, deadLetters: Int) {
@@ -192,7 +200,7 @@ extension StreamOrigin {
         offsets = try reader.readArray()
         deadLetters = try reader.readArray()
         guard hasValidOffsets else {
-            throw MalformedBytes(offset: reader.offset, reason: "records outside their stretch of a stream")
+            throw MalformedBytes(offset: reader.offset, reason: "records outside their range of a stream")
         }
     }
 }

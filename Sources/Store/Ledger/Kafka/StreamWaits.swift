@@ -1,14 +1,15 @@
 public import Basics
 
-/// How a stretch changes the records of its partition that wait. From version 0.4 on.
+/// How a range changes which records of its partition wait.
 ///
 /// An outcome or a label may come before its payment, and must not hold up the records behind it. So the partition's
 /// offset passes it, and the ledger keeps its offset until it has taken effect or become a dead letter. The content stays
 /// in the topic, where the next leader reads it again: the state has nothing to erase or to reseal.
 public struct StreamWaits: Sendable, Equatable {
-    /// Rising, within the stretch.
+    /// The offsets that begin to wait. They rise, and lie within the range.
     public var begun: [Int64]
-    /// Rising, before the stretch. The ledger refuses it unless all of them wait, so each ends once.
+    /// The offsets whose wait ends. They rise, and lie before the range. The ledger refuses the range unless all of
+    /// them wait, so each wait ends once.
     public var ended: [Int64]
 
     public init(begun: [Int64] = [], ended: [Int64] = []) {
@@ -22,12 +23,12 @@ public struct StreamWaits: Sendable, Equatable {
     public func applied(to waiting: [Int64]) -> [Int64]? {
         guard !isEmpty else { return waiting }
         var ending = ended[...]
-        let left = waiting.filter { offset in
+        let remaining = waiting.filter { offset in
             guard offset == ending.first else { return true }
             ending.removeFirst()
             return false
         }
-        return ending.isEmpty ? left + begun : nil
+        return ending.isEmpty ? remaining + begun : nil
     }
 }
 
@@ -41,7 +42,7 @@ extension StreamWaits: ByteCodable {
 
 extension Sequence<Int64> {
     /// Whether the offsets rise strictly and lie between these two.
-    func rise(from first: Int64, through last: Int64) -> Bool {
+    func areAscending(from first: Int64, through last: Int64) -> Bool {
         var previous = first - 1
         for offset in self {
             guard offset > previous else { return false }

@@ -1,7 +1,13 @@
 public import Basics
 public import Security
 
-/// A step to a new sealing key.
+/// A step in the rotation to a new sealing key.
+///
+/// The tables are too large to reseal in one entry, so a rotation has several steps:
+///
+/// 1. `activate` reseals the control state. The leader proposes it only when every member has reported the key.
+/// 2. Each `reseal` covers a range of rows, and must begin where the previous one ended.
+/// 3. `finishResealing` makes a purge due, which removes the files that still have an earlier key: see `Purges`.
 public enum KeyChange: Sendable, Equatable {
     /// From the next entry on this key seals, and the replicated state has no other. The leader completes `earlierKeys`.
     case activate(KeyID, indexKey: KeyID, earlierKeys: [KeyID])
@@ -12,16 +18,22 @@ public enum KeyChange: Sendable, Equatable {
 
 public enum KeyOutcome: UInt8, ChangeOutcome {
     case changed, unchanged
-    /// The step was prepared for another key or place.
+    /// The step was prepared for another key or position.
     case stale
     /// A member has not reported the key.
     case keyMissing = 5
 
-    public var effect: ChangeEffect { self == .changed ? .changed : self == .unchanged ? .unchanged : .refused }
+    public var effect: ChangeEffect {
+        switch self {
+        case .changed: .changed
+        case .unchanged: .unchanged
+        case .stale, .keyMissing: .refused
+        }
+    }
 }
 
 extension KeyChange: Change {
-    /// They have the tag of `PrivacyChange`.
+    /// Key changes share their tag with `PrivacyChange`.
     public static let kind = ChangeKind("new keys", tag: 14, plain: 22, reply: 23)
 
     public var rowCount: Int { if case .reseal(let step) = self { Int(step.rows) } else { 0 } }
@@ -29,7 +41,8 @@ extension KeyChange: Change {
     public func resealed(by resealer: Resealer) -> Self { self }
 
     public mutating func prepare(for state: ControlState, by leader: LeaderView) -> KeyOutcome? {
-        let (rotation, reports) = (state.rotation, leader.members.map(state.purges.report(of:)))
+        let rotation = state.rotation
+        let reports = leader.members.map(state.purges.report(of:))
         switch self {
         case .activate(let key, let indexKey, let given):
             if rotation == nil, key == leader.sealer.keyID { return .unchanged }
@@ -46,14 +59,15 @@ extension KeyChange: Change {
             return loaded.contains(key) && reports.allSatisfy { $0.keys.contains(key) } ? nil : .keyMissing
         case .reseal(let step):
             guard let rotation, rotation.end == nil else { return .stale }
-            return (rotation.key, rotation.earlierKeys, rotation.next) == (step.key, step.earlierKeys, step.first)
-                ? nil : .stale
+            let isNextStep =
+                rotation.key == step.key && rotation.earlierKeys == step.earlierKeys && rotation.next == step.first
+            return isNextStep ? nil : .stale
         case .finishResealing(let key, _):
             return rotation?.key == key && rotation?.next == nil && rotation?.end == nil ? nil : .stale
         }
     }
 
-    /// `LedgerStore` reseals the tables.
+    /// Changes only the control state. `LedgerStore` reseals the tables.
     public func apply(to state: inout ControlState, _ entry: ChangeEntry) throws(SecurityError) -> KeyOutcome {
         let time = entry.timeMicroseconds
         let version = state.clusterVersion
@@ -106,9 +120,7 @@ extension KeyChange: Change {
 public struct ResealStep: Sendable, Equatable {
     /// The tables with sealed values, in the order of resealing.
     public enum Table: UInt8, Sendable, CaseIterable, ByteCodable {
-        case payments, reviews, deadLetters, changes
-        /// From version 0.4 on.
-        case amendments
+        case payments, reviews, deadLetters, changes, amendments
     }
 
     public struct Place: Sendable, Equatable {
@@ -122,7 +134,7 @@ public struct ResealStep: Sendable, Equatable {
     public let first: Place
     /// The last row, in the same table.
     public let last: UInt128
-    /// Those in the range that have an earlier key.
+    /// The number of rows in the range that have an earlier key.
     public let rows: UInt32
 
     public init(key: KeyID, earlierKeys: [KeyID], first: Place, last: UInt128, rows: UInt32) {
@@ -133,6 +145,7 @@ public struct ResealStep: Sendable, Equatable {
         self.rows = rows
     }
 
+    /// Where the following step begins; nil after the last table.
     func next(in version: ClusterVersion) -> Place? {
         guard last == .max else { return Place(table: first.table, row: last + 1) }
         if first.table == .changes, !version.hasAmendments { return nil }

@@ -12,14 +12,14 @@ public struct KeyRotation: Sendable, Equatable {
     }
 
     public let indexKey: KeyID
-    /// Seals all that the cluster takes.
+    /// The key that seals all new data.
     public let key: KeyID
-    /// The keys that it replaces.
+    /// The keys that `key` replaces.
     public let earlierKeys: [KeyID]
     public let startMicroseconds: Int64
     /// Where resealing goes on; nil after the last table.
     public internal(set) var next: ResealStep.Place? = ResealStep.Place(table: .payments, row: 0)
-    /// Resealed so far.
+    /// The number of rows that are resealed so far.
     public internal(set) var rows: UInt64 = 0
     public internal(set) var end: End?
 

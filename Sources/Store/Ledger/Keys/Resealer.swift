@@ -1,6 +1,6 @@
 package import Security
 
-/// Puts sealed values under a new key. Knows the associated data of each kind of value.
+/// Encrypts sealed values again with a new key. It knows the associated data of each kind of value.
 ///
 /// It leaves alone what has none of the earlier keys, or does not open. So all nodes get the same result, and one damaged
 /// value can't stop them.
@@ -13,7 +13,9 @@ public struct Resealer {
     package init(_ sealer: Sealer, to key: KeyID, from earlierKeys: [KeyID]) throws(SecurityError) {
         let loaded = sealer.ring.keyIDs
         if let missing = ([key] + earlierKeys).first(where: { !loaded.contains($0) }) { throw .missingKey(missing) }
-        (self.sealer, self.key, self.earlierKeys) = (sealer, key, earlierKeys.filter { $0 != key })
+        self.sealer = sealer
+        self.key = key
+        self.earlierKeys = earlierKeys.filter { $0 != key }
     }
 
     private func isDue(_ sealed: [UInt8]) -> Bool { KeyID(ofSealed: sealed).map(earlierKeys.contains) ?? false }
@@ -31,14 +33,14 @@ public struct Resealer {
         reseal(sealed, withUnsafeBytes(of: number.bigEndian, Array.init))
     }
 
-    /// As in `SealedText`.
+    /// Reseals a text whose associated data is its keyed hash, as in `SealedText`.
     package func text(_ sealed: [UInt8], key: UInt64) -> [UInt8] {
         reseal(sealed, withUnsafeBytes(of: key.littleEndian, Array.init))
     }
 
     package func secret(_ sealed: [UInt8], of webhook: String) -> [UInt8] { reseal(sealed, Array(webhook.utf8)) }
 
-    /// The content of a `DeadLetter`.
+    /// Reseals the content of a `DeadLetter`.
     package func letter(_ sealed: [UInt8], id: TransactionID?, at offset: Int64, of partition: StreamPartition)
         -> [UInt8]
     {
@@ -47,18 +49,18 @@ public struct Resealer {
 
     package func group(_ group: ProposedGroup) -> ProposedGroup {
         var group = group
-        for (place, record) in group.records.enumerated() where isDue(record.body) {
-            group.records[place].body = body(record.body, of: record.id)
+        for (index, record) in group.records.enumerated() where isDue(record.body) {
+            group.records[index].body = body(record.body, of: record.id)
         }
         group.stream = group.stream.map(origin)
-        if let further = group.interleaving?.further { group.interleaving?.further = further.map(origin) }
+        if let others = group.interleaving?.otherOrigins { group.interleaving?.otherOrigins = others.map(origin) }
         return group
     }
 
     private func origin(_ origin: StreamOrigin) -> StreamOrigin {
         var resealed = origin
-        for (place, dead) in origin.deadLetters.enumerated() {
-            resealed.deadLetters[place].content = letter(
+        for (index, dead) in origin.deadLetters.enumerated() {
+            resealed.deadLetters[index].content = letter(
                 dead.content, id: dead.transactionID, at: dead.offset, of: origin.range.partition)
         }
         return resealed

@@ -2,10 +2,13 @@ import Basics
 package import Detection
 import OrderedCollections
 
+/// Each list is kept twice: `lists` has its entries with their texts and history, and `valueLists` has only the hashes
+/// that rules look up. A change updates both or neither. The functions that perform one return the new revision, or nil
+/// if it has no effect.
 extension DetectionRegistry {
     var valueCount: Int { lists.values.reduce(0) { $0 + $1.values.count } }
 
-    /// Nil if the list can take no entry. The first entry creates a list that the rules declare.
+    /// Nil if no entry can be added to the list. The first entry creates a list that the rules declare.
     package func kind(ofList name: String) -> ListKind? {
         lists[name]?.kind ?? (version.createsDeclaredLists ? program.lists[name] : nil)
     }
@@ -19,7 +22,7 @@ extension DetectionRegistry {
         if before == nil, listNames.count >= Self.listsKept { throw .tooManyLists(limit: Self.listsKept) }
         var list = ValueList(kind: kind, description: description, mark: mark)
         for value in values where list.values[value.key] == nil {
-            // What stays keeps its date.
+            // An entry that stays in the list keeps its mark.
             var entry = before?.values[value.key] ?? ValueList.Value(value: value, mark: mark)
             entry.details.change(to: details)
             list.values.put(entry)
@@ -41,11 +44,11 @@ extension DetectionRegistry {
             guard let kind = kind(ofList: name) else { throw .unknownList(name: name) }
             return try putList(name, kind, "", values, details, mark)
         }
-        var news: [ListedValue] = []
+        var added: [ListedValue] = []
         var hasChanged = false
         for value in values {
             let known = list.values[value.key]
-            if known == nil { news.append(value) }
+            if known == nil { added.append(value) }
             var entry = known ?? ValueList.Value(value: value, mark: mark)
             entry.details.change(to: details)
             guard entry != known else { continue }
@@ -53,9 +56,9 @@ extension DetectionRegistry {
             hasChanged = true
         }
         guard hasChanged else { return nil }
-        guard valueCount + news.count <= Self.valuesKept else { throw .tooManyValues(limit: Self.valuesKept) }
+        guard valueCount + added.count <= Self.valuesKept else { throw .tooManyValues(limit: Self.valuesKept) }
         list.mark = mark
-        try use { lists throws(ListError) in try lists.apply(.add(keys: news.flatMap(\.keys), to: name)) }
+        try updateValueLists { lists throws(ListError) in try lists.apply(.add(keys: added.flatMap(\.keys), to: name)) }
         lists[name] = list
         return mark.revision
     }
@@ -74,9 +77,9 @@ extension DetectionRegistry {
         } else if name == Allowances.list {
             setAllowances(list, updating: removed.flatMap(\.keys))
         } else {
-            // Two values may share a number.
+            // Two entries may share a number, which must stay as long as one of them does.
             let unused = removed.flatMap(\.keys).filter { !list.values.hasNumber($0) }
-            try use { lists throws(ListError) in try lists.apply(.remove(keys: unused, from: name)) }
+            try updateValueLists { lists throws(ListError) in try lists.apply(.remove(keys: unused, from: name)) }
             lists[name] = list
         }
         return mark.revision
@@ -85,7 +88,7 @@ extension DetectionRegistry {
     private mutating func replace(_ name: String, by list: ValueList) throws(RegistryRefusal) {
         if let kind = BlockKind(list: name) { return replaceBlocks(of: kind, by: list) }
         if name == Allowances.list { return setAllowances(list, updating: list.values.values.flatMap(\.value.keys)) }
-        try use { lists throws(ListError) in
+        try updateValueLists { lists throws(ListError) in
             if lists[name] != nil { try lists.apply(.delete(name: name)) }
             try lists.apply(.create(name: name, kind: list.kind))
             try lists.apply(.add(keys: list.values.values.flatMap(\.value.keys), to: name))
@@ -93,7 +96,8 @@ extension DetectionRegistry {
         lists[name] = list
     }
 
-    private mutating func use(
+    /// Restores `valueLists` if the change fails halfway.
+    private mutating func updateValueLists(
         _ change: (inout ValueLists) throws(ListError) -> Void
     ) throws(RegistryRefusal) {
         let before = valueLists
@@ -105,7 +109,7 @@ extension DetectionRegistry {
         }
     }
 
-    /// What the lists come to for the rules, from the beginning; false if they could not have been made by changes.
+    /// Computes `valueLists` from `lists`. Returns false if no series of changes could have made these lists.
     mutating func rebuildValueLists() -> Bool {
         let rates = rates
         valueLists = ValueLists()

@@ -1,6 +1,6 @@
 import Detection
 
-/// The entries of a list by their keys, in the order in which they came.
+/// The entries of a list by their keys, in the order in which they were added.
 ///
 /// Every payment waits while a list changes, so no change of one entry may walk or copy the others. Each entry gets a
 /// rising serial number, and trees find it by that, by its key and by its end. Serial numbers are not encoded and may
@@ -15,11 +15,14 @@ struct ListEntries: Sendable, Equatable {
         static func < (one: End, other: End) -> Bool { (one.time, one.key) < (other.time, other.key) }
     }
 
+    /// The entries themselves. The other trees are indexes, which `put` and `remove` keep in step with this one.
     private var bySerial = SortedTree<Int, Entry>()
+    /// The serial number of each entry, by its key.
     private var serials = SortedTree<UInt64, Int>()
     private var ends = SortedTree<End, Void>()
-    /// How many entries have a number besides their own key, as merchants have the hash of their name.
-    private var furtherNumbers = SortedTree<UInt64, Int>()
+    /// For each number, how many entries have it besides their own key. A merchant has the hash of its name, for
+    /// example.
+    private var secondaryNumbers = SortedTree<UInt64, Int>()
     private var nextSerial = 0
 
     var count: Int { bySerial.count }
@@ -38,12 +41,12 @@ struct ListEntries: Sendable, Equatable {
 
     subscript(key: UInt64) -> Entry? { serials[key].flatMap { bySerial[$0] } }
 
-    /// The entries that exist, in the list's order.
+    /// The entries that have one of these keys, in the list's order.
     func entries(of keys: [UInt64]) -> [Entry] {
         Set(keys).compactMap { serials[$0] }.sorted().compactMap { bySerial[$0] }
     }
 
-    /// In the list's order.
+    /// The entries whose end is at or before this time, in the list's order.
     func entries(endedAt time: Int64) -> [Entry] {
         var keys: [UInt64] = []
         ends.visit { end, _ in
@@ -67,10 +70,10 @@ struct ListEntries: Sendable, Equatable {
 
     /// Whether rules find any entry by this number.
     func hasNumber(_ number: UInt64) -> Bool {
-        furtherNumbers[number] != nil || self[number]?.value.keys.contains(number) == true
+        secondaryNumbers[number] != nil || self[number]?.value.keys.contains(number) == true
     }
 
-    /// An entry that replaces another takes its position.
+    /// An entry that replaces another keeps that one's position in the list.
     mutating func put(_ entry: Entry) {
         if let serial = serials[entry.value.key], let old = bySerial[serial] {
             updateIndexes(for: old, isPresent: false)
@@ -100,8 +103,8 @@ struct ListEntries: Sendable, Equatable {
     private mutating func updateIndexes(for entry: Entry, isPresent: Bool) {
         if let time = entry.details.until { ends[End(time: time, key: entry.value.key)] = isPresent ? () : nil }
         for number in entry.value.keys where number != entry.value.key {
-            let count = (furtherNumbers[number] ?? 0) + (isPresent ? 1 : -1)
-            furtherNumbers[number] = count > 0 ? count : nil
+            let count = (secondaryNumbers[number] ?? 0) + (isPresent ? 1 : -1)
+            secondaryNumbers[number] = count > 0 ? count : nil
         }
     }
 

@@ -1,13 +1,13 @@
 public import Basics
 import OrderedCollections
 
-/// Why an entry is in a list, and until when. What a change leaves out stays as it is.
+/// Why an entry is in a list, and until when. In a change, a property that is nil leaves the entry's value as it is.
 public struct ListEntryDetails: Sendable, Equatable {
     public var reason: SealedText?
     /// Microseconds since 1970 UTC.
     public var until: Int64?
 
-    /// As the end in a change: entries that have one lose it.
+    /// A change with this value as `until` removes the end of its entries.
     public static let never = Int64.max
 
     public init(reason: SealedText? = nil, until: Int64? = nil) {
@@ -22,7 +22,7 @@ public struct ListEntryDetails: Sendable, Equatable {
     }
 }
 
-/// A text for people that equals another one if their keys are equal.
+/// An encrypted text for people. Two of them have the same plain text if their keys are equal.
 public struct SealedText: Sendable, Equatable {
     /// The keyed hash of the text.
     public let key: UInt64
@@ -36,10 +36,12 @@ public struct SealedText: Sendable, Equatable {
 }
 
 extension DetectionRegistry {
-    /// Removes the entries of one list whose end has come; nil: no list has any. The leader proposes it, so no other node
-    /// needs a clock. Ends within the same second are one change.
+    private static let secondMicroseconds: Int64 = 1_000_000
+
+    /// The change that removes the ended entries of one list; nil if no list has any. The leader proposes it, so no
+    /// other node needs a clock. Entries that end within the same second are removed together.
     public func removalOfEnded(at time: Int64) -> RegistryChange? {
-        let second = time - time % 1_000_000
+        let second = time - time % Self.secondMicroseconds
         guard firstEnd <= second else { return nil }
         for (name, list) in lists {
             let ended = list.values.entries(endedAt: second)
@@ -48,14 +50,14 @@ extension DetectionRegistry {
         return nil
     }
 
-    /// Whether a label or an erasure has ended an entry that is not removed yet.
+    /// Whether a label or an erasure has ended an entry that is not removed yet. They set its end to zero.
     package var hasRevokedEntries: Bool { firstEnd <= 0 }
 
-    mutating func noteFirstEnd() {
+    mutating func updateFirstEnd() {
         firstEnd = lists.values.lazy.map(\.values.firstEnd).min() ?? .max
     }
 
-    /// Stands apart from the lists: version 0.1 has no details.
+    /// The details are stored apart from their lists, in the same order, as runs of entries with equal details.
     func encodeDetails(into writer: inout ByteWriter) {
         for list in lists.values {
             var runs: [DetailsRun] = []
@@ -73,34 +75,34 @@ extension DetectionRegistry {
     mutating func decodeDetails(from reader: inout ByteReader) throws(MalformedBytes) {
         for (name, var list) in lists {
             let entries = list.values.values
-            var place = 0
+            var index = 0
             for run in try reader.readArray(of: DetailsRun.self) {
-                guard Int(run.count) <= list.count - place else {
+                guard Int(run.count) <= list.count - index else {
                     throw MalformedBytes(offset: reader.offset, reason: "details of more than \(list.count) entries")
                 }
-                for var entry in entries[place..<place + Int(run.count)] where entry.details != run.details {
+                for var entry in entries[index..<index + Int(run.count)] where entry.details != run.details {
                     entry.details = run.details
                     list.values.put(entry)
                 }
-                place += Int(run.count)
+                index += Int(run.count)
             }
-            guard place == list.count else {
-                throw MalformedBytes(offset: reader.offset, reason: "details of \(place) of \(list.count) entries")
+            guard index == list.count else {
+                throw MalformedBytes(offset: reader.offset, reason: "details of \(index) of \(list.count) entries")
             }
             lists[name] = list
         }
-        noteFirstEnd()
+        updateFirstEnd()
     }
 }
 
-/// Neighbours in a list mostly came with one request and have the same details.
+/// Consecutive entries with the same details. Neighbours in a list mostly came with one request, so runs are long.
 private struct DetailsRun {
     var count: UInt32
     let details: ListEntryDetails
 }
 
 extension DetailsRun: ByteCodable {
-    static var minimumByteCount: Int { 4 + ListEntryDetails.minimumByteCount }
+    static var minimumByteCount: Int { MemoryLayout<UInt32>.size + ListEntryDetails.minimumByteCount }
 
     func encode(into writer: inout ByteWriter) { writer.put(count, details) }
 

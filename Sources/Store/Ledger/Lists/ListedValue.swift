@@ -2,20 +2,22 @@ public import Basics
 import OrderedCollections
 import Security
 
-/// An entry of a list as it was given: the numbers that payments carry in its place, and the sealed text.
+/// A value in a list: the keyed hashes by which payments match it, and its encrypted text.
 public struct ListedValue: Sendable, Equatable {
-    /// Tells it from other values of its list.
+    /// Identifies the value within its list.
     public let key: UInt64
-    /// What rules compare with: mostly one number. A merchant has one for its id and one for its name, and an
-    /// allowance has several.
+    /// The numbers that rules compare with, of which most values have one. A merchant has one for its id and one for
+    /// its name, and an allowance has several.
     public let keys: [UInt64]
-    /// For people. Sealed; the associated data are the 8 little-endian bytes of `key`.
+    /// The sealed text, for people to read. The associated data are the 8 little-endian bytes of `key`.
     public let sealed: [UInt8]
 
-    /// In characters.
+    /// The longest text, in characters.
     public static let maximumLength = 256
     static let maximumKeys = Int(UInt8.max)
-    static let maximumSealedBytes = 4 * maximumLength + Sealer.overhead
+    static let maximumSealedBytes = maximumCharacterBytes * maximumLength + Sealer.overhead
+    /// UTF-8 needs at most so many bytes for a Unicode scalar.
+    private static let maximumCharacterBytes = 4
 
     public init(key: UInt64, keys: [UInt64], sealed: [UInt8]) {
         self.key = key
@@ -51,7 +53,7 @@ extension ListedValue: ByteCodable {
     }
 }
 
-/// Gives what takes the place of a list's sealed value or reason.
+/// Returns the replacement for a sealed value or reason of a list.
 package typealias TextReplacement = (_ sealed: [UInt8], _ key: UInt64) -> [UInt8]
 
 extension RegistryChange {
@@ -67,10 +69,11 @@ extension RegistryChange {
         replacingTexts(ofValues: replace, ofReason: replace)
     }
 
-    /// Without the ids of an erased user, and without a reason that was given for that user. The hashes stay, so a list
-    /// goes on matching.
+    /// The change without the ids of an erased user, and without a reason that was given for that user. The hashes
+    /// stay, so a list goes on matching.
     ///
-    /// - Parameter withSharedReasons: also without a reason that was given for other entries too, as in version 0.2.
+    /// - Parameter withSharedReasons: also removes a reason that was given for other entries too. A stored erasure
+    ///   without `unread` does that: see `PrivacyChange.erase`.
     package func erasing(_ userKeys: [UInt64], withSharedReasons: Bool) -> RegistryChange {
         guard listedValues.contains(where: { userKeys.contains($0.key) }) else { return self }
         let keepsReason =
@@ -106,7 +109,7 @@ extension ListEntryDetails {
     }
 }
 
-/// Rules compare hashes, so these are no changes of the registry.
+/// These functions handle the sealed texts. Rules compare only hashes, so a new text makes no new revision.
 extension DetectionRegistry {
     mutating func replaceTexts(_ replace: TextReplacement) {
         for list in lists.values.indices { lists.values[list].values.replaceTexts(replace) }
@@ -117,7 +120,8 @@ extension DetectionRegistry {
         lists.values.contains { list in keys.contains { list[$0]?.value.sealed.isEmpty == false } }
     }
 
-    /// As `RegistryChange.erasing`. Only entries that came together have the same sealed reason.
+    /// Does to the lists what `RegistryChange.erasing` does to a change. Only entries that were added together have the
+    /// same sealed reason.
     mutating func erase(_ userKeys: [UInt64], withSharedReasons: Bool) {
         let entries = lists.values.flatMap { list in userKeys.compactMap { list[$0] } }
         guard !entries.isEmpty else { return }

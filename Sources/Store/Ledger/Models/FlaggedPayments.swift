@@ -5,9 +5,9 @@ package import Basics
 /// Chargebacks are all frauds, so labels alone would give any model a precision of 1. A payment that went through and has
 /// no label therefore counts as good, as in the monthly report.
 package struct FlaggedPayments: Sendable, Equatable {
-    /// Both have a sign, because an entry may count a label before its payment.
+    /// Both counts are signed, because an entry may count a label before its payment.
     var frauds: Int64 = 0
-    /// Those that have a label or went through.
+    /// The flagged payments that have a label or went through.
     var known: Int64 = 0
 
     package var precision: Double? { known > 0 ? min(max(Double(frauds) / Double(known), 0), 1) : nil }

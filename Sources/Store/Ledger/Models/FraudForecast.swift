@@ -11,11 +11,11 @@ package struct FraudForecast: Sendable, Equatable {
     }
 
     package struct Week: Sendable, Equatable {
-        /// Its Monday, in days since 1970.
+        /// The week's Monday, in days since 1970.
         package let firstDay: Int32
         package fileprivate(set) var payments: Int64 = 0
         package fileprivate(set) var reported: Int64 = 0
-        /// Whole units, so that a payment is taken out exactly as it was put in.
+        /// The sum of the probabilities in fixed point, so that subtracting a payment undoes adding it exactly.
         fileprivate var units: Int64 = 0
 
         /// The sum of the probabilities.
@@ -23,16 +23,31 @@ package struct FraudForecast: Sendable, Equatable {
 
         /// The share of its chargebacks that should have come, if their delays are spread evenly.
         package func shareDue(at time: Int64) -> Double {
-            let age = Double(time / ModelWatch.dayMicroseconds) - (Double(firstDay) + 3)
-            return min(max((age - 20) / 100, 0), 1)
+            let middle = Double(firstDay) + FraudForecast.daysToMidweek
+            let age = Double(time / ModelWatch.dayMicroseconds) - middle
+            return min(max((age - FraudForecast.shortestDelayDays) / FraudForecast.delaySpreadDays, 0), 1)
         }
     }
 
     private static let weeksKept = 30
     private static let unitsPerFraud = 0x1p24
+    /// Fewer frauds than this confirm no prediction, and show no excess.
     private static let leastFrauds = 10.0
+    /// Chargebacks come from 20 days after the payment, over the following 100 days.
+    private static let shortestDelayDays = 20.0
+    private static let delaySpreadDays = 100.0
+    /// The age of a week is that of its Thursday.
+    private static let daysToMidweek = 3.0
+    private static let daysPerWeek: Int64 = 7
+    /// Day 0, 1970-01-01, was a Thursday.
+    private static let epochDaysAfterMonday: Int64 = 3
+    /// The reports may exceed the prediction by the first factor, and fall short of it by the second.
+    private static let toleratedExcess = 2.0
+    private static let toleratedShortfall = 3.0
+    /// A finding needs so many standard deviations beyond that. The deviation of a count is its square root.
+    private static let requiredDeviations = 3.0
 
-    /// The newest that have payments, oldest first.
+    /// The newest weeks that have payments, oldest first.
     package private(set) var weeks: [Week] = []
     /// Payments that occurred earlier don't count.
     let startMicroseconds: Int64
@@ -54,14 +69,15 @@ package struct FraudForecast: Sendable, Equatable {
     /// Adds the week if it is new. Nil if it is too old.
     private mutating func indexOfWeek(at time: Int64) -> Int? {
         guard time >= startMicroseconds else { return nil }
-        // 1970-01-01 was a Thursday.
-        let monday = Int32((time / ModelWatch.dayMicroseconds + 3) / 7 * 7 - 3)
+        let daysSinceFirstMonday = time / ModelWatch.dayMicroseconds + Self.epochDaysAfterMonday
+        let monday = Int32(daysSinceFirstMonday / Self.daysPerWeek * Self.daysPerWeek - Self.epochDaysAfterMonday)
         let before = weeks.lastIndex { $0.firstDay <= monday }
         if let before, weeks[before].firstDay == monday { return before }
         let index = before.map { $0 + 1 } ?? 0
         weeks.insert(Week(firstDay: monday), at: index)
         guard weeks.count > Self.weeksKept else { return index }
         weeks.removeFirst()
+        // Removing the oldest week has moved the new one down by one, unless it was the oldest itself.
         return before
     }
 
@@ -69,17 +85,20 @@ package struct FraudForecast: Sendable, Equatable {
     package func due(at time: Int64) -> Double { weeks.reduce(0) { $0 + $1.predicted * $1.shareDue(at: time) } }
 
     package func finding(at time: Int64) -> Finding {
-        // Each run of weeks up to the newest, so that good months don't hide a new kind of fraud.
+        // Test each run of weeks up to the newest, so that good months don't hide a new kind of fraud.
         for start in weeks.indices {
             let (predicted, reported) = Self.sums(weeks[start...])
-            let tolerated = 2 * predicted
-            if reported >= Self.leastFrauds, reported > tolerated + 3 * tolerated.squareRoot() { return .moreReported }
+            let tolerated = Self.toleratedExcess * predicted
+            if reported >= Self.leastFrauds, reported > tolerated + Self.requiredDeviations * tolerated.squareRoot() {
+                return .moreReported
+            }
         }
         let settled = Self.sums(weeks.filter { $0.shareDue(at: time) == 1 })
-        let least = settled.predicted / 3
-        if settled.reported < least - 3 * least.squareRoot() { return .fewerReported }
+        let least = settled.predicted / Self.toleratedShortfall
+        if settled.reported < least - Self.requiredDeviations * least.squareRoot() { return .fewerReported }
         let due = due(at: time)
-        return due >= Self.leastFrauds && Self.sums(weeks).reported >= due / 3 ? .asPredicted : .tooFew
+        let isConfirmed = due >= Self.leastFrauds && Self.sums(weeks).reported >= due / Self.toleratedShortfall
+        return isConfirmed ? .asPredicted : .tooFew
     }
 
     private static func sums(_ weeks: some Collection<Week>) -> (predicted: Double, reported: Double) {

@@ -2,18 +2,21 @@ public import Basics
 import Detection
 import Glibc
 
-/// How a model does: what it scores, and how right it was where the truth became known. Part of the replicated fold.
+/// The distribution of a model's scores, and how often it was right about labelled payments. It is part of the
+/// replicated state.
 public struct ModelReport: Sendable, Equatable, ByteCodable {
-    /// Equal parts of 0...1.
+    /// The scores from 0 to 1 are counted in so many bins of equal width.
     public static let binCount = 20
-    /// Scores in one window of the distribution.
+    /// The number of scores in a complete window.
     public static let windowSize: UInt32 = 10_000
     /// A distribution of fewer scores says nothing.
     static let leastScores: UInt32 = 500
+    /// The stability index gives each bin at least this share, so that its logarithm is finite.
+    private static let leastShare = 1e-4
 
-    /// Payments that it scored, live or in shadow.
+    /// The payments that the model scored, live or in shadow.
     public internal(set) var scored: UInt64 = 0
-    /// Labelled payments that it would have had somebody look at (review or block), and others.
+    /// The labelled payments. A positive is one that the model flagged for review or a block.
     public internal(set) var truePositives: UInt64 = 0
     public internal(set) var falsePositives: UInt64 = 0
     public internal(set) var falseNegatives: UInt64 = 0
@@ -35,7 +38,7 @@ public struct ModelReport: Sendable, Equatable, ByteCodable {
 
     public init() {}
 
-    mutating func note(score: Float) {
+    mutating func addScore(_ score: Float) {
         scored += 1
         if first.total < Self.windowSize { first.add(score) }
         if present.total == Self.windowSize {
@@ -45,9 +48,9 @@ public struct ModelReport: Sendable, Equatable, ByteCodable {
         present.add(score)
     }
 
-    /// A label says whether the model was right; `sign` is -1 for a label that counts no more.
-    mutating func note(isFraud: Bool, isFlagged: Bool, counts: Bool) {
-        func change(_ number: inout UInt64) { number = counts ? number + 1 : number - min(1, number) }
+    /// Counts a label, or with `isAdded` false subtracts one that was replaced or withdrawn.
+    mutating func countLabel(isFraud: Bool, isFlagged: Bool, isAdded: Bool) {
+        func change(_ number: inout UInt64) { number = isAdded ? number + 1 : number - min(1, number) }
         switch (isFraud, isFlagged) {
         case (true, true): change(&truePositives)
         case (false, true): change(&falsePositives)
@@ -56,10 +59,10 @@ public struct ModelReport: Sendable, Equatable, ByteCodable {
         }
     }
 
-    /// Of the payments that it flagged and that were labelled, those that were fraud; nil: there are none. From version
-    /// 0.4 on `FlaggedPayments` replaces it.
+    /// The share of frauds among the flagged payments that have a label; nil if there are none. Chargebacks make it too
+    /// high, so `FlaggedPayments.precision` is shown instead for a model that has a `ModelWatch`.
     public var precision: Double? { share(truePositives, of: truePositives + falsePositives) }
-    /// Of the frauds that became known, those that it flagged; nil: there are none.
+    /// The share of the known frauds that the model flagged; nil if there are none.
     public var recall: Double? { share(truePositives, of: truePositives + falseNegatives) }
 
     private func share(_ part: UInt64, of all: UInt64) -> Double? { all == 0 ? nil : Double(part) / Double(all) }
@@ -67,7 +70,7 @@ public struct ModelReport: Sendable, Equatable, ByteCodable {
     /// The distribution of scores now: the last whole window, or the present one where there is none yet.
     private var recent: Window { present.total >= last.total ? present : last }
 
-    /// The shares of the recent scores in each bin and those of the first ones, for the stability index; nil: too few.
+    /// The share of each bin among the first scores and among the recent ones; nil if there are too few scores.
     private var distributions: (first: [Double], recent: [Double])? {
         let recent = recent
         guard first.total >= Self.leastScores, recent.total >= Self.leastScores else { return nil }
@@ -75,15 +78,19 @@ public struct ModelReport: Sendable, Equatable, ByteCodable {
         return (shares(first), shares(recent))
     }
 
-    /// How far the recent scores are distributed otherwise than the first ones: the population stability index,
-    /// Σ (q - p) · ln(q / p), with shares of at least 1/10,000. Below 0.1 is called stable, above 0.25 a shift.
-    /// Nil: too few scores. For people; no part of the fold. From version 0.4 on `ScoreHistory` replaces it.
+    /// How much the recent scores differ from the first ones: the population stability index, Σ (q - p) · ln(q / p).
+    /// Below 0.1 is called stable, above 0.25 a shift. Nil if there are too few scores.
+    ///
+    /// It is only shown to people, and the replicated state does not depend on it. `ScoreHistory` detects drift.
     public var stabilityIndex: Double? {
         guard let (first, recent) = distributions else { return nil }
-        return zip(first, recent).reduce(0) { sum, shares in
-            let (p, q) = (max(shares.0, 1e-4), max(shares.1, 1e-4))
-            return sum + (q - p) * log(q / p)
+        var sum = 0.0
+        for (firstShare, recentShare) in zip(first, recent) {
+            let p = max(firstShare, Self.leastShare)
+            let q = max(recentShare, Self.leastShare)
+            sum += (q - p) * log(q / p)
         }
+        return sum
     }
 
     public func encode(into writer: inout ByteWriter) {
@@ -93,7 +100,8 @@ public struct ModelReport: Sendable, Equatable, ByteCodable {
         }
     }
 
-    static let byteCount = 40 + 3 * binCount * 4
+    /// An encoded report has five counts and three windows.
+    static let byteCount = 5 * MemoryLayout<UInt64>.size + 3 * binCount * MemoryLayout<UInt32>.size
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
         scored = try reader.read()
@@ -130,13 +138,13 @@ struct ModelReports: Sendable, Equatable {
 
     mutating func note(_ records: some Sequence<LedgerRecord>, _ models: JudgingModels) {
         if let id = models.active {
-            note(id) { report in
-                for record in records { if let scores = record.scores.model { report.note(score: scores.probability) } }
+            update(id) { report in
+                for record in records { if let scores = record.scores.model { report.addScore(scores.probability) } }
             }
         }
         if let id = models.shadow {
-            note(id) { report in
-                for record in records { if let score = record.scores.shadow { report.note(score: score.probability) } }
+            update(id) { report in
+                for record in records { if let score = record.scores.shadow { report.addScore(score.probability) } }
             }
         }
     }
@@ -146,27 +154,27 @@ struct ModelReports: Sendable, Equatable {
         let judged = label.judged
         for (model, isFlagged) in [(judged.model, judged.isFlagged), (judged.shadowModel, judged.isFlaggedByShadow)] {
             guard let model else { continue }
-            note(model) { report in
+            update(model) { report in
                 if let previous = label.previous {
-                    report.note(isFraud: previous == .fraud, isFlagged: isFlagged, counts: false)
+                    report.countLabel(isFraud: previous == .fraud, isFlagged: isFlagged, isAdded: false)
                 }
                 if let verdict = label.verdict {
-                    report.note(isFraud: verdict == .fraud, isFlagged: isFlagged, counts: true)
+                    report.countLabel(isFraud: verdict == .fraud, isFlagged: isFlagged, isAdded: true)
                 }
             }
         }
     }
 
-    /// Of models that are gone nothing is kept.
+    /// Follows a change of the registry, and leaves exactly one report for each stored model.
     mutating func keep(_ registry: DetectionRegistry) {
         reports = reports.filter { id, _ in registry.model(id) != nil }
         for model in registry.models where reports[model.id] == nil { reports[model.id] = ModelReport() }
     }
 
-    /// A model that is gone is passed over.
-    private mutating func note(_ model: ModelID, _ change: (inout ModelReport) -> Void) {
-        guard let position = reports.index(forKey: model) else { return }
-        change(&reports.values[position])
+    /// Does nothing if the model is no longer stored.
+    private mutating func update(_ model: ModelID, _ change: (inout ModelReport) -> Void) {
+        guard let index = reports.index(forKey: model) else { return }
+        change(&reports.values[index])
     }
 
     init() {}
@@ -179,7 +187,7 @@ struct ModelReports: Sendable, Equatable {
     }
 
     init(from reader: inout ByteReader) throws(MalformedBytes) {
-        let count = try reader.readCount(elementsOfAtLeast: 8 + ModelReport.byteCount)
+        let count = try reader.readCount(elementsOfAtLeast: ModelID.minimumByteCount + ModelReport.byteCount)
         for _ in 0..<count {
             let id = ModelID(rawValue: try reader.read())
             reports[id] = try ModelReport(from: &reader)

@@ -1,12 +1,13 @@
 package import Basics
 import Detection
 
-/// What shows whether a model is well. It reads only probabilities and missing inputs, so it serves any kind of model.
+/// The figures that show a model's health. They need only probabilities and missing inputs, so they serve any kind of
+/// model.
 package struct ModelWatch: Sendable, Equatable {
-    package static let dayMicroseconds: Int64 = 86_400_000_000
+    package static let dayMicroseconds: Int64 = Limits.dayMicroseconds
 
     let model: ModelID
-    /// Since the model was last put to use.
+    /// The scores since the model last became active or went into shadow.
     package fileprivate(set) var scores = ScoreHistory()
     package fileprivate(set) var frauds = FraudForecast()
     package fileprivate(set) var inShadow = ShadowDecisions()
@@ -30,7 +31,7 @@ package struct ModelPrediction: Sendable, Equatable {
     let probability: Float
     let isFlagged: Bool
 
-    /// - Parameter judged: of the same payment.
+    /// - Parameter judged: how the same payment was judged.
     package init(model: ModelID, probability: Float, _ judged: JudgedPayment) {
         self.model = model
         self.probability = probability
@@ -38,7 +39,7 @@ package struct ModelPrediction: Sendable, Equatable {
     }
 }
 
-/// A watch for each stored model, from version 0.4 on. Part of the replicated fold.
+/// A watch for each stored model. The watches are part of the replicated state.
 package struct ModelWatches: Sendable, Equatable {
     var all: [ModelWatch] = []
 
@@ -46,13 +47,13 @@ package struct ModelWatches: Sendable, Equatable {
 
     private func index(of model: ModelID?) -> Int? { all.firstIndex { $0.model == model } }
 
-    /// Follows a change of the registry.
-    mutating func keep(_ registry: DetectionRegistry, _ reports: ModelReports, at time: Int64) {
+    /// Follows a change of the registry, and leaves exactly one watch for each stored model.
+    mutating func reconcile(with registry: DetectionRegistry, _ reports: ModelReports, at time: Int64) {
         guard registry.version.watchesModels else { return }
         all = registry.models.map { model in
             guard var watch = self[model.id] else {
-                // Payments that it scored before an upgrade, or before it was deleted, have no prediction here. Their
-                // labels must not count either.
+                // Payments that the model scored before it had this watch, such as before it was deleted and stored
+                // again, have no prediction here. Their labels must not count either.
                 let hasScored =
                     reports[model.id]?.scored ?? 0 > 0
                     || model.mark.revision == registry.revision
@@ -70,17 +71,17 @@ package struct ModelWatches: Sendable, Equatable {
     mutating func count(_ records: [LedgerRecord], _ events: [PaymentEvent], by models: JudgingModels, at time: Int64) {
         let active = index(of: models.active)
         let shadow = index(of: models.shadow)
-        for position in records.indices {
-            let ruling = records[position].ruling
-            let wentThrough = Course(ruling, events[position].outcome) == .wentThrough
-            if let active, let probability = records[position].scores.model?.probability {
-                all[active].add(probability, events[position], ruling, records[position].scores.missingInputs, time)
-                if wentThrough, ruling.isFlagged { all[active].countFlagged(events[position], known: 1) }
+        for index in records.indices {
+            let ruling = records[index].ruling
+            let wentThrough = Course(ruling, events[index].outcome) == .wentThrough
+            if let active, let probability = records[index].scores.model?.probability {
+                all[active].add(probability, events[index], ruling, records[index].scores.missingInputs, time)
+                if wentThrough, ruling.isFlagged { all[active].countFlagged(events[index], known: 1) }
             }
-            if let shadow, let score = records[position].scores.shadow {
-                all[shadow].add(score.probability, events[position], ruling, score.missingInputs, time)
+            if let shadow, let score = records[index].scores.shadow {
+                all[shadow].add(score.probability, events[index], ruling, score.missingInputs, time)
                 all[shadow].inShadow.add(ruling.decisionForAlerts, by: models.active, shadow: score.decision)
-                if wentThrough, score.decision.isAlert { all[shadow].countFlagged(events[position], known: 1) }
+                if wentThrough, score.decision.isAlert { all[shadow].countFlagged(events[index], known: 1) }
             }
         }
     }
@@ -88,6 +89,7 @@ package struct ModelWatches: Sendable, Equatable {
     mutating func count(_ label: LabelEvent, of judged: JudgedPayment) {
         guard label.payment.kind.isScored else { return }
         let wentThrough = Course(label.ruling, label.payment.outcome) == .wentThrough
+        // This is 1 if the label makes the condition true, -1 if it makes it false, and otherwise 0.
         func change(_ holds: (Verdict?) -> Bool) -> Int64 {
             (holds(label.verdict) ? 1 : 0) - (holds(label.previous) ? 1 : 0)
         }

@@ -5,24 +5,39 @@ package import Detection
 package struct ScorePeriod: Sendable, Equatable {
     /// The inputs of every model, as the API names them. A model's own inputs follow them.
     package static let commonInputs = ["user_id", "device_id", "ip", "country"]
+    /// The index of each of `commonInputs`.
+    private enum CommonInput {
+        static let user = 0
+        static let device = 1
+        static let ip = 2
+        static let country = 3
+    }
 
     /// Four bins for each doubling of a probability, from 2^-40 to 1. They are the leading bits of the Float.
     private static let binCount = 160
     private static let droppedBits: UInt32 = 21
     private static let firstBin = Int(Float(0x1p-40).bitPattern >> droppedBits)
-    /// Deciles, and the two ends.
+    /// The stability index compares the groups between these quantiles: the deciles, and the two ends.
     private static let quantiles = [0.01, 0.1, 0.2, 0.3, 0.4, 0.5, 0.6, 0.7, 0.8, 0.9, 0.99]
+    /// The quantiles of a low, a middle and a high score.
+    private static let typicalQuantiles = [0.1, 0.5, 0.95]
+    /// An empty group counts as half a payment, so that its logarithm is finite.
+    private static let paymentsOfEmptyGroup = 0.5
+    private static let naturalLogarithmOfTwo = 0.693_147_180_559_945_3
+    /// The decoder refuses a bin with more payments, so that no later sum overflows.
+    private static let binLimit: UInt64 = 1 << 48
 
     package private(set) var payments: UInt64 = 0
-    /// The day on which it began, as `ScoreHistory` counts days.
+    /// The day on which the period began, as `ScoreHistory` counts days.
     let day: UInt32
     private var bins = [UInt64](repeating: 0, count: binCount)
-    /// By input. It ends with the last one that was ever missing.
+    /// For each input, the number of payments that lacked it. Own inputs after the last one that was ever missing have
+    /// no element.
     private var missing = [UInt64](repeating: 0, count: commonInputs.count)
 
     init(day: UInt32) { self.day = day }
 
-    /// All of these together.
+    /// The sum of these periods.
     package init(merging periods: some Sequence<ScorePeriod>) {
         day = 0
         for period in periods {
@@ -36,10 +51,10 @@ package struct ScorePeriod: Sendable, Equatable {
         payments += 1
         let bin = Int(probability.magnitude.bitPattern >> Self.droppedBits) - Self.firstBin
         bins[min(max(bin, 0), Self.binCount - 1)] += 1
-        if event.userKey == 0 { missing[0] += 1 }
-        if event.deviceKey == 0 { missing[1] += 1 }
-        if event.ipKey == 0 { missing[2] += 1 }
-        if event.country == .unknown { missing[3] += 1 }
+        if event.userKey == 0 { missing[CommonInput.user] += 1 }
+        if event.deviceKey == 0 { missing[CommonInput.device] += 1 }
+        if event.ipKey == 0 { missing[CommonInput.ip] += 1 }
+        if event.country == .unknown { missing[CommonInput.country] += 1 }
         own.forEachPosition { addMissing(Self.commonInputs.count + $0, count: 1) }
     }
 
@@ -48,7 +63,7 @@ package struct ScorePeriod: Sendable, Equatable {
         missing[input] += count
     }
 
-    /// No input from this position on was ever missing.
+    /// No input from this index on was ever missing.
     var inputCount: Int { missing.count }
 
     /// The share of the payments that had this input.
@@ -59,15 +74,17 @@ package struct ScorePeriod: Sendable, Equatable {
     /// The score that this share of the payments do not exceed, to within an eighth.
     package func score(atQuantile quantile: Double) -> Double {
         let bin = bin(atQuantile: quantile)
+        // The bin's leading bits, followed by a one, are the bit pattern of the middle of the bin.
         let middle = UInt32(2 * (Self.firstBin + bin) + 1) << (Self.droppedBits - 1)
         return bin == 0 ? 0 : Double(Float(bitPattern: middle))
     }
 
     /// Whether its low, middle and high scores all differ from the other's by less than this factor.
     func isWithin(_ factor: Double, of other: ScorePeriod) -> Bool {
-        [0.1, 0.5, 0.95].allSatisfy {
-            let scores = [score(atQuantile: $0), other.score(atQuantile: $0)].sorted()
-            return scores[1] <= factor * scores[0]
+        Self.typicalQuantiles.allSatisfy { quantile in
+            let own = score(atQuantile: quantile)
+            let others = other.score(atQuantile: quantile)
+            return max(own, others) <= factor * min(own, others)
         }
     }
 
@@ -82,19 +99,20 @@ package struct ScorePeriod: Sendable, Equatable {
 
     /// The population stability index, Σ (q - p) · ln(q / p), over the groups between the quantiles of `earlier`.
     ///
-    /// Two samples of one distribution differ by chance, so that part is taken off. `error` is its standard deviation.
+    /// Two samples of one distribution differ by chance, so that part is subtracted. `error` is its standard deviation.
     func stability(against earlier: ScorePeriod) -> (index: Double, error: Double) {
         let cuts = Self.quantiles.map(earlier.bin(atQuantile:))
         // Scores below all usual ones get their own group, even if nearly all usual ones are equal.
         let edges = Set([0, cuts[0], Self.binCount] + cuts.map { $0 + 1 }).sorted()
-        // An empty group counts as half a payment of the smaller period.
-        let least = 0.5 / Double(max(min(payments, earlier.payments), 1))
+        let least = Self.paymentsOfEmptyGroup / Double(max(min(payments, earlier.payments), 1))
         var index = 0.0
         for (start, end) in zip(edges, edges.dropFirst()) {
             let before = max(earlier.share(inBins: start..<end), least)
             let now = max(share(inBins: start..<end), least)
-            index += (now - before) * Mathematics.log2(now / before) * 0.693_147_180_559_945_3
+            index += (now - before) * Mathematics.log2(now / before) * Self.naturalLogarithmOfTwo
         }
+        // By chance alone, the index is `unit` times a chi-squared variable. Its degrees of freedom are one fewer than
+        // the groups, its mean equals them, and its variance is twice as much.
         let freedom = Double(edges.count - 2)
         let unit = 1 / Double(max(payments, 1)) + 1 / Double(max(earlier.payments, 1))
         return (max(index - freedom * unit, 0), (2 * freedom).squareRoot() * unit)
@@ -113,8 +131,8 @@ extension ScorePeriod: ByteCodable {
         bins = try reader.readArray()
         missing = try reader.readArray()
         let total = bins.reduce(0, &+)
-        guard bins.count == Self.binCount, bins.allSatisfy({ $0 < 1 << 48 }), missing.count >= Self.commonInputs.count,
-            missing.allSatisfy({ $0 <= total })
+        guard bins.count == Self.binCount, bins.allSatisfy({ $0 < Self.binLimit }),
+            missing.count >= Self.commonInputs.count, missing.allSatisfy({ $0 <= total })
         else { throw MalformedBytes(offset: reader.offset, reason: "an impossible period of scores") }
         payments = total
     }

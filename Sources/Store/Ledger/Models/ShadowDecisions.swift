@@ -3,9 +3,11 @@ package import Detection
 
 /// What a model in the shadow would have decided, beside what the cluster did.
 package struct ShadowDecisions: Sendable, Equatable {
-    /// The model that decided meanwhile; nil: the rules alone. With another one the counts begin again.
+    /// The model that decided meanwhile, or nil if the rules decided alone. The counts begin again when it changes.
     package private(set) var active: ModelID?
+    /// A square table with a row for each decision that was made, and a column for each decision of the shadow.
     private var counts = SIMD16<UInt64>.zero
+    private static let decisionCount: UInt8 = 4
 
     package var payments: UInt64 { counts.wrappedSum() }
 
@@ -19,7 +21,9 @@ package struct ShadowDecisions: Sendable, Equatable {
         counts[Self.index(made, shadow)] &+= 1
     }
 
-    private static func index(_ made: Decision, _ shadow: Decision) -> Int { Int(4 * made.rawValue + shadow.rawValue) }
+    private static func index(_ made: Decision, _ shadow: Decision) -> Int {
+        Int(decisionCount * made.rawValue + shadow.rawValue)
+    }
 }
 
 extension ShadowDecisions: ByteCodable {

@@ -4,14 +4,16 @@ extension TrainingNote {
     /// What the note says of a model, without the figures.
     package var headline: String { String(detail.prefix { $0 != ";" }) }
 
-    /// Nobody has answered the request, so the training may ask again.
+    /// Whether the request has ended without an answer, so that the training may ask again.
     package var hasLapsed: Bool { headline.hasSuffix(Self.lapsed) }
 
     private static let lapsed = "has ended without an answer"
 
     package func updated(by state: (_ request: UInt64) -> ChangeRequest.State?) -> TrainingNote {
+        // The headline says what the model is like, then " and ", then which request it waits for.
         let clauses = headline.split(separator: " and ", maxSplits: 1)
-        guard !hasFailed, clauses.count == 2, let number = clauses[1].split(separator: "request ").dropFirst().first,
+        guard !hasFailed, clauses.count == 2, let aboutModel = clauses.first, let aboutRequest = clauses.last,
+            let number = aboutRequest.split(separator: "request ").dropFirst().first,
             let request = UInt64(number.prefix(while: \.isNumber))
         else { return self }
         let end: String
@@ -23,7 +25,7 @@ extension TrainingNote {
         }
         return TrainingNote(
             node: node, hasFailed: false,
-            detail: "\(clauses[0]): request \(request) \(end)" + detail.drop { $0 != ";" },
+            detail: "\(aboutModel): request \(request) \(end)" + detail.drop { $0 != ";" },
             timeMicroseconds: timeMicroseconds)
     }
 }

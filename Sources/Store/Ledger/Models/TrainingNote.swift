@@ -10,7 +10,7 @@ public struct TrainingNote: Change {
     /// The number of the node that trains.
     public let node: UInt64
     public let hasFailed: Bool
-    /// What it did, why it waits, or why it failed.
+    /// What the training did, why it waits, or why it failed.
     public let detail: String
     public let timeMicroseconds: Int64
 

@@ -1,17 +1,17 @@
 public import Basics
 import Detection
 
-/// The switch for trying Redoubt beside a live checkout, from version 0.4 on.
+/// The switch for trying Redoubt beside a live checkout.
 ///
 /// Payments are judged and stored as always. Each gets the note `Ruling.Note.observed`, so its answer approves, and it
 /// counts as gone through whenever it is read later.
 public struct Observing: Sendable, Equatable {
     public internal(set) var isOn = false
-    /// Who changed it last; nil: nobody has.
+    /// The last change of the switch; nil if there was none.
     public internal(set) var mark: ChangeMark?
 
     public var version: UInt64 { mark?.revision ?? 0 }
-    /// For payments that arrive now.
+    /// The mode of payments that arrive now.
     var mode: Ruling.Mode { isOn ? .observed : .enforced }
 
     /// The change in words, for approvals and the audit log.

@@ -7,7 +7,7 @@ public import Detection
 /// Like the text of the rules, it is not encrypted.
 public struct PlaceholderChange: Sendable, Equatable, CustomStringConvertible {
     public let field: String
-    /// The field first gets the values of a new cluster.
+    /// Whether the field first gets the values of a new cluster.
     public let resets: Bool
     public let added: [String]
     public let removed: [String]
@@ -19,9 +19,14 @@ public struct PlaceholderChange: Sendable, Equatable, CustomStringConvertible {
         self.removed = removed
     }
 
-    var byteCount: Int { (added + removed).reduce(128) { $0 + 2 + $1.utf8.count } }
+    /// A rough size in bytes of the change without its values.
+    private static let headerBytes = 128
 
-    /// For approvals and the audit log.
+    var byteCount: Int {
+        (added + removed).reduce(Self.headerBytes) { $0 + MemoryLayout<UInt16>.size + $1.utf8.count }
+    }
+
+    /// Describes the change for approvals and the audit log.
     public var description: String {
         "\(resets ? "reset" : "change") the placeholders of \(field): add \(added.count), remove \(removed.count)"
     }
@@ -45,7 +50,7 @@ extension PlaceholderChange: ByteCodable {
 }
 
 extension DetectionRegistry {
-    /// False if it is so already.
+    /// Returns false if the change has no effect.
     mutating func changePlaceholders(_ change: PlaceholderChange) throws(RegistryRefusal) -> Bool {
         let changed = change.applied(to: placeholders)
         guard changed != placeholders else { return false }
@@ -58,5 +63,4 @@ extension DetectionRegistry {
         placeholders = changed
         return true
     }
-
 }

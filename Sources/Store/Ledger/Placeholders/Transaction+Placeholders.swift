@@ -9,7 +9,8 @@ extension PaymentField {
 }
 
 extension Transaction {
-    /// Also removes empty own fields. Returns the fields that have lost a value, and allocates nothing if none has.
+    /// Removes the values that are placeholders, and empty own fields. Returns the fields that have lost a value, and
+    /// allocates nothing if none has.
     public mutating func remove(_ placeholders: Placeholders) -> [Placeholders.Field] {
         var found: [Placeholders.Field] = []
         for (field, list) in PaymentField.withPlaceholders {

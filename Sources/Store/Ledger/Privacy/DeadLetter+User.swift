@@ -3,22 +3,39 @@ import Detection
 import FoundationEssentials
 package import Security
 
+/// An erasure must also delete the customer's dead letters. Most of those are records that could not be parsed, so this
+/// extension collects every text in them that may be a customer's id, and compares its keyed hash.
 extension DeadLetter {
-    /// The encodings in which a customer's id is looked for. Each has those before it. All nodes must erase the same
-    /// letters, so an erasure searches as the version in which it was made.
+    /// The encodings in which a customer's id is looked for. Each case includes those before it. All nodes must erase
+    /// the same letters, so a stored erasure keeps the search that it had when it was written.
     package enum Search: Comparable, Sendable {
         case utf8
-        /// UTF-16 and UTF-32, since version 0.3.
+        /// UTF-16 and UTF-32.
         case wideEncodings
-        /// Since version 0.5.
+        /// Strings in Avro's binary encoding.
         case avroStrings
     }
 
     /// The reasons of letters that may hold Avro which no schema has turned into JSON.
     private static let binaryReasons = ["unknown_schema", "binary_format"]
     private static let longestAvroID = 256
+    /// An envelope's key is the keyed hash of its customer, in so many hexadecimal digits.
+    private static let envelopeKeyDigits = 16
+    private static let space = UInt8(ascii: " ")
 
-    /// Whether it is a record of this user, as far as anybody can know of a record that could not be read.
+    /// Avro writes a length in groups of seven bits, lowest first. The high bit of a byte says that another follows.
+    private enum AvroLength {
+        static let continuationBit: UInt8 = 0x80
+        static let valueMask: UInt8 = 0x7F
+        static let bitsPerByte = 7
+    }
+
+    private static let byteOrderMark: UInt32 = 0xFEFF
+    private static let asciiWithoutZero: Range<UInt32> = 1..<0x80
+    /// A text without a byte order mark must begin with so many ASCII characters to count as UTF-16 or UTF-32.
+    private static let leadingASCIICount = 2
+
+    /// Whether the letter holds a record of this user, as far as that can be known of a record that could not be read.
     ///
     /// The record's key or its `user_id` decides. If it has no `user_id`, any text or word in it may be the id.
     package func concerns(
@@ -37,8 +54,8 @@ extension DeadLetter {
         return notes.paymentNames.map(\.inNormalForm)
     }
 
-    /// For a letter that was unread at an erasure. If it only names a payment that is not there, it may be the erased
-    /// customer's, and no later erasure could find it. So it keeps only its place in the stream.
+    /// Handles a letter whose record was unread at an erasure. If the record only names a payment that is not stored,
+    /// it may be the erased customer's, and no later erasure could find it. So the letter keeps only its offset.
     func withoutUnownedRecord(in partition: StreamPartition, _ sealer: Sealer) -> DeadLetter {
         guard reason == Self.unknownTransaction, !paymentNames(in: partition, sealer).isEmpty else { return self }
         return DeadLetter(
@@ -59,8 +76,9 @@ extension DeadLetter {
         guard let record = try? DeadLetterContent(opening: content, at: offset, of: partition, sealer) else {
             return []
         }
-        // An envelope has the hash as its key.
-        let hash = record.key.flatMap { $0.count == 16 ? UInt64(String(decoding: $0, as: UTF8.self), radix: 16) : nil }
+        let hash = record.key.flatMap { key in
+            key.count == Self.envelopeKeyDigits ? UInt64(String(decoding: key, as: UTF8.self), radix: 16) : nil
+        }
         var texts = record.possibleUsers(readsUTF16: search >= .wideEncodings)
         if search >= .avroStrings, Self.binaryReasons.contains(reason) {
             texts += [record.key, record.value].flatMap { Self.avroStrings(in: $0 ?? []) }
@@ -72,29 +90,34 @@ extension DeadLetter {
     /// a byte.
     package static func avroStrings(in bytes: [UInt8]) -> [String] {
         bytes.indices.compactMap { index in
-            let hasTwoBytes = bytes[index] >= 0x80 && index + 1 < bytes.count
-            let written = Int(bytes[index] & 0x7F) + (hasTwoBytes ? Int(bytes[index + 1]) << 7 : 0)
+            let hasTwoBytes = bytes[index] >= AvroLength.continuationBit && index + 1 < bytes.count
+            let highBits = hasTwoBytes ? Int(bytes[index + 1]) << AvroLength.bitsPerByte : 0
+            let written = Int(bytes[index] & AvroLength.valueMask) + highBits
             let start = index + (hasTwoBytes ? 2 : 1)
             let length = written / 2
             guard written.isMultiple(of: 2), 1...longestAvroID ~= length, start + length <= bytes.count else {
                 return nil
             }
             let text = bytes[start..<start + length]
-            return text.allSatisfy { $0 >= 0x20 } ? String(validating: text, as: UTF8.self) : nil
+            return text.allSatisfy { $0 >= space } ? String(validating: text, as: UTF8.self) : nil
         }
     }
 
     /// The text of UTF-16 or UTF-32 that has a byte order mark or begins with ASCII; nil for other bytes.
     fileprivate static func text(inWideEncoding bytes: [UInt8]) -> String? {
-        for (width, isBigEndian) in [(4, false), (4, true), (2, false), (2, true)] {
-            func unit(_ place: Int) -> UInt32 {
-                let own = bytes[place * width..<(place + 1) * width]
-                return (isBigEndian ? Array(own) : own.reversed()).reduce(0) { $0 << 8 | UInt32($1) }
+        let utf32Width = MemoryLayout<UTF32.CodeUnit>.size
+        let utf16Width = MemoryLayout<UTF16.CodeUnit>.size
+        for (width, isBigEndian) in [(utf32Width, false), (utf32Width, true), (utf16Width, false), (utf16Width, true)] {
+            func unit(_ index: Int) -> UInt32 {
+                let own = bytes[index * width..<(index + 1) * width]
+                return (isBigEndian ? Array(own) : own.reversed()).reduce(0) { $0 << UInt8.bitWidth | UInt32($1) }
             }
             let count = bytes.count / width
-            guard count >= 2, (0..<2).allSatisfy({ 1..<0x80 ~= unit($0) }) || unit(0) == 0xFEFF else { continue }
-            let units = (0..<count).map(unit).drop { $0 == 0xFEFF }
-            return width == 4
+            guard count >= leadingASCIICount else { continue }
+            let beginsWithASCII = (0..<leadingASCIICount).allSatisfy { asciiWithoutZero ~= unit($0) }
+            guard beginsWithASCII || unit(0) == byteOrderMark else { continue }
+            let units = (0..<count).map(unit).drop { $0 == byteOrderMark }
+            return width == utf32Width
                 ? String(decoding: units, as: UTF32.self) : String(decoding: units.map { UInt16($0) }, as: UTF16.self)
         }
         return nil
@@ -103,12 +126,14 @@ extension DeadLetter {
     /// The values of `user_id` in JSON, which may be broken. If there are none, all quoted texts, fields and words.
     package static func possibleUsers(in value: [UInt8]) -> [String] {
         let texts = texts(in: value)
-        let named = zip(texts, texts.dropFirst()).filter { $0.0 == "user_id" }.map(\.1)
-        return named.isEmpty || value.first(where: { $0 > 0x20 }) != UInt8(ascii: "{") ? texts : named
+        let named = zip(texts, texts.dropFirst()).compactMap { name, next in name == "user_id" ? next : nil }
+        return named.isEmpty || value.first(where: { $0 > space }) != UInt8(ascii: "{") ? texts : named
     }
 
+    /// All quoted texts in the bytes, and the fields and words between them.
     fileprivate static func texts(in value: [UInt8]) -> [String] {
-        let (quote, backslash) = (UInt8(ascii: "\""), UInt8(ascii: "\\"))
+        let quote = UInt8(ascii: "\"")
+        let backslash = UInt8(ascii: "\\")
         var texts: [String] = []
         var rest = value[...]
         func add(_ bytes: ArraySlice<UInt8>) {
@@ -119,7 +144,7 @@ extension DeadLetter {
         }
         while !rest.isEmpty {
             let bare = rest.prefix { $0 != quote }
-            for field in bare.split(whereSeparator: { $0 < 0x20 || ",;{}[]".utf8.contains($0) }) {
+            for field in bare.split(whereSeparator: { $0 < space || ",;{}[]".utf8.contains($0) }) {
                 let words = field.split { " :=".utf8.contains($0) }
                 words.forEach(add)
                 if words.count > 1 { add(field) }
@@ -127,6 +152,7 @@ extension DeadLetter {
             rest = rest.dropFirst(bare.count + 1)
             var length = 0
             while length < rest.count, rest[rest.startIndex + length] != quote {
+                // A backslash escapes the next byte, which may be a quote.
                 length += rest[rest.startIndex + length] == backslash ? 2 : 1
             }
             if length > 0 { add(rest.prefix(length)) }
@@ -137,15 +163,16 @@ extension DeadLetter {
 }
 
 extension DeadLetterContent {
-    /// Its key, and what may be the customer in its value.
+    /// The texts that may be the customer's id: the record's key, and candidates from its value.
     package func possibleUsers(readsUTF16: Bool = true) -> [String] {
-        let (key, value) = (key ?? [], value ?? [])
+        let key = key ?? []
+        let value = value ?? []
         var texts = [String(decoding: key, as: UTF8.self)]
         if readsUTF16, let wide = DeadLetter.text(inWideEncoding: key) { texts.append(wide) }
         let wide = readsUTF16 ? DeadLetter.text(inWideEncoding: value) : nil
         let content = wide.map { Array($0.utf8) } ?? value
         guard let notes, notes.isMapped else { return texts + DeadLetter.possibleUsers(in: content) }
-        // The key may be an order's number.
+        // Where a mapping has found the customer, the key does not count, because it may be an order's number.
         if let customer = notes.customer { return [customer] }
         texts += DeadLetter.texts(in: content) + headers.map { String(decoding: $0.value ?? [], as: UTF8.self) }
         // A key or a string may hold JSON.

@@ -6,14 +6,14 @@ package import Security
 public struct DeletedPayments: Sendable {
     /// When each customer was last erased, by the user key.
     private var erasureTimes: [UInt64: Int64] = [:]
-    /// Earlier payments have expired with any label.
+    /// Payments before this time have expired, whatever their label.
     private var cutoffMicroseconds = Int64.min
     private var heldUsers: Set<UInt64> = []
 
-    /// Has none.
+    /// Contains no payment.
     public init() {}
 
-    /// - Parameter earliest: no question will be about an earlier payment.
+    /// - Parameter earliest: the caller will ask about no payment before this time.
     public init(_ privacy: PrivacyState, since earliest: Int64, at now: Int64) {
         for erasure in privacy.erasures.reversed().prefix(while: { $0.timeMicroseconds >= earliest }) {
             for key in erasure.userKeys where erasureTimes[key] == nil { erasureTimes[key] = erasure.timeMicroseconds }

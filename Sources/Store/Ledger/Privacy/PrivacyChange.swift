@@ -2,13 +2,24 @@ public import Basics
 public import Detection
 
 /// A change of the `PrivacyState`, and of the stored payments with it. Users are the keyed hashes of an id's spellings.
+///
+/// A customer's data is in too many places for one step, so an erasure has several:
+///
+/// 1. The entry `erase` removes the customer's profile, holds, pending requests and texts in lists. `LedgerStore`
+///    deletes the rows when it applies that entry.
+/// 2. `UnreadErasures` drops the customer's records that still wait in a stream.
+/// 3. `RecordSweep`s remove the customer's traces from other records, such as those of devices, and from the index.
+/// 4. Each node then removes the log entries and checkpoints that still have the data: see `Purges`.
+///
+/// The erasure is also written to the backup, so that a restore repeats it. `erasuresBackedUp` reports that.
 public enum PrivacyChange: Sendable, Equatable {
     case setRetention(RetentionPolicy?)
     case expire(Expiry)
     case hold(userKeys: [UInt64], sealedUser: [UInt8], reason: String)
     case release(userKeys: [UInt64])
-    /// - Parameter unread: where the streams ended when it was requested; the user's records before that are dropped when
-    ///   they are read. Nil marks an erasure in the first form that logs have, which removes a little else.
+    /// - Parameter unread: where the streams ended when the erasure was requested. The user's records before that are
+    ///   dropped when they are read. Only stored logs have nil. Such an erasure also removes reasons that other entries
+    ///   of a list share, and searches dead letters only in UTF-8.
     case erase(request: UInt64, userKeys: [UInt64], payments: UInt64, unread: [StreamEnd]? = nil)
     case erasuresBackedUp(through: UInt64)
 }
@@ -23,7 +34,13 @@ public enum PrivacyOutcome: UInt8, ChangeOutcome {
     /// So many erasures wait for the backup or for a stream that another one would push one out.
     case tooManyErasures = 6
 
-    public var effect: ChangeEffect { self == .changed ? .changed : self == .unchanged ? .unchanged : .refused }
+    public var effect: ChangeEffect {
+        switch self {
+        case .changed: .changed
+        case .unchanged: .unchanged
+        case .stale, .held, .tooManyHolds, .tooManyErasures: .refused
+        }
+    }
 }
 
 extension PrivacyChange: Change {
@@ -37,11 +54,20 @@ extension PrivacyChange: Change {
         }
     }
 
+    /// Rough sizes in bytes for `byteCount`.
+    private enum Estimate {
+        /// An expiry or an erasure without its array.
+        static let header = 128
+        /// A `StreamEnd` with the longest topic and cluster id.
+        static let streamEnd = 400
+        static let otherChange = 2_048
+    }
+
     public var byteCount: Int {
         switch self {
-        case .expire(let expiry): 128 + 8 * expiry.heldUsers.count
-        case .erase(_, _, _, let unread?): 128 + 400 * unread.count
-        default: 2_048
+        case .expire(let expiry): Estimate.header + MemoryLayout<UInt64>.size * expiry.heldUsers.count
+        case .erase(_, _, _, let unread?): Estimate.header + Estimate.streamEnd * unread.count
+        default: Estimate.otherChange
         }
     }
 
@@ -50,7 +76,7 @@ extension PrivacyChange: Change {
         return .hold(userKeys: keys, sealedUser: resealer.text(sealedUser, key: keys[0]), reason: reason)
     }
 
-    /// Only the leader refuses: a restore repeats holds and erasures whatever speaks against them.
+    /// All refusals are here and none is in `apply`, because a restore must repeat holds and erasures unconditionally.
     public func prepare(for state: ControlState, by leader: LeaderView) -> PrivacyOutcome? {
         let privacy = state.privacy
         switch self {
@@ -74,9 +100,10 @@ extension PrivacyChange: Change {
         }
     }
 
-    /// `LedgerStore` deletes the rows.
+    /// Changes only the control state. `LedgerStore` deletes the rows.
     public func apply(to state: inout ControlState, _ entry: ChangeEntry) -> PrivacyOutcome {
-        let (author, time) = (entry.author, entry.timeMicroseconds)
+        let author = entry.author
+        let time = entry.timeMicroseconds
         switch self {
         case .setRetention(let policy): state.privacy.retention = policy
         case .expire(let expiry):
@@ -101,7 +128,7 @@ extension PrivacyChange: Change {
             let erasure = Erasure(
                 number: state.privacy.erasureCount + 1, request: request, userKeys: keys, payments: payments,
                 purge: state.purges.due, author: author, timeMicroseconds: time)
-            // A restore may repeat more erasures than a leader would take, and each must stay until it is swept.
+            // A restore may repeat more erasures than a leader would accept, and each must stay until it is swept.
             let kept = max(PrivacyState.erasuresKept, Int(state.privacy.unsweptCount))
             state.privacy.erasures = (state.privacy.erasures + [erasure]).suffix(kept)
         case .erasuresBackedUp(let number): state.privacy.erasuresBackedUp = number
@@ -151,10 +178,13 @@ extension PrivacyChange: Change {
 }
 
 extension ByteReader {
-    /// At least one, because a search without any would select every user.
+    /// A user has a key for each spelling of the id. An erasure also has those of the id in lists of texts, and those
+    /// of a guest's references.
+    private static let maximumUserKeys = 16
+
+    /// Reads at least one key, because a search without any would select every user.
     mutating func readUserKeys() throws(MalformedBytes) -> [UInt64] {
-        // From version 0.4 on, an erasure also has those of the id in lists of texts, and of a guest's references.
-        let keys = try readArray(of: UInt64.self, atMost: 16)
+        let keys = try readArray(of: UInt64.self, atMost: Self.maximumUserKeys)
         guard !keys.isEmpty else { throw MalformedBytes(offset: offset, reason: "a user without a key") }
         return keys
     }

@@ -1,29 +1,29 @@
 public import Basics
 
-/// How long payments stay, whose must stay, and whose were erased.
+/// The retention policy, the legal holds and the record of erasures. `PrivacyChange` describes the steps of an erasure.
 public struct PrivacyState: Sendable, Equatable {
     public static let holdsKept = 10_000
     public static let erasuresKept = 10_000
-    /// Nil: payments stay for ever.
+    /// Without a policy, payments stay for ever.
     public internal(set) var retention: RetentionPolicy?
     /// Oldest first.
     public internal(set) var holds: [LegalHold] = []
-    /// The newest, oldest first.
+    /// The newest erasures, oldest first. Their numbers are consecutive, and every unswept erasure is among them.
     public internal(set) var erasures: [Erasure] = []
     /// The backup has the erasures up to this number.
     public internal(set) var erasuresBackedUp: UInt64 = 0
     /// The number of entries that have deleted payments.
     public internal(set) var deletions: UInt64 = 0
     var unread = UnreadErasures()
-    /// The number of the newest erasures whose customers a `RecordSweep` has yet to remove. From version 0.4 on.
+    /// The number of the newest erasures whose customers a `RecordSweep` has yet to remove.
     var unsweptCount: UInt32 = 0
-    /// Retention may have deleted payments that occurred before this time, whatever the policy is now. From version 0.4 on.
+    /// Retention may have deleted payments that occurred before this time, whatever the policy is now. It never falls.
     package internal(set) var expiredBeforeMicroseconds: Int64?
 
     public init() {}
 
     public var erasureCount: UInt64 { erasures.last?.number ?? 0 }
-    /// Oldest first.
+    /// The erasures that wait for a `RecordSweep`, oldest first.
     public var unswept: ArraySlice<Erasure> { erasures.suffix(Int(unsweptCount)) }
     public var heldUsers: [UInt64] { holds.flatMap(\.userKeys) }
 
@@ -36,8 +36,8 @@ public struct PrivacyState: Sendable, Equatable {
     }
 
     mutating func reseal(_ resealer: Resealer) {
-        for place in holds.indices {
-            holds[place].sealedUser = resealer.text(holds[place].sealedUser, key: holds[place].userKeys[0])
+        for index in holds.indices {
+            holds[index].sealedUser = resealer.text(holds[index].sealedUser, key: holds[index].userKeys[0])
         }
     }
 }
@@ -46,7 +46,7 @@ public struct PrivacyState: Sendable, Equatable {
 public struct LegalHold: Sendable, Equatable {
     public static let maximumReasonLength = 256
 
-    /// The keyed hashes of the customer's id, in all spellings. At least one.
+    /// The keyed hashes of the customer's id, in all spellings. There is at least one.
     public let userKeys: [UInt64]
     /// The id, sealed like a `SealedText` with the first hash.
     public fileprivate(set) var sealedUser: [UInt8]
@@ -57,13 +57,14 @@ public struct LegalHold: Sendable, Equatable {
 
 /// The record of an erasure. It names the customer by keyed hashes alone.
 public struct Erasure: Sendable, Equatable {
-    /// From 1.
+    /// The first erasure has the number 1.
     public let number: UInt64
-    /// Random. A request that is carried to the leader again is recognised by it.
+    /// A random number, by which the leader recognises a request that reaches it again.
     public let request: UInt64
     public let userKeys: [UInt64]
-    /// Counted right before.
+    /// The number of the customer's payments, counted right before the erasure.
     public let payments: UInt64
+    /// The number of the purge that removes the customer from the nodes' files.
     public let purge: UInt64
     public let author: String
     public let timeMicroseconds: Int64
@@ -81,7 +82,8 @@ extension PrivacyState: ByteCodable {
         // A restore repeats later holds but no releases, and so may exceed the limit for new ones.
         holds = try reader.readArray()
         erasures = try reader.readArray()
-        (erasuresBackedUp, deletions) = try (reader.next(), reader.next())
+        erasuresBackedUp = try reader.next()
+        deletions = try reader.next()
     }
 }
 

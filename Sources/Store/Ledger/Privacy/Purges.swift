@@ -6,13 +6,14 @@ public import Security
 public struct Purges: Sendable, Equatable, ByteCodable {
     private static let reportsKept = 32
 
-    /// The number of the purge that is due on all nodes; zero: none.
+    /// The number of the purge that is due on all nodes, or zero if there has been none.
     public internal(set) var due: UInt64 = 0
+    /// The newest report of each node, the most recent one last.
     private var reports: [NodeReport] = []
 
     init() {}
 
-    /// An empty one if the node has not reported.
+    /// The node's newest report, or an empty one if it has not reported.
     public func report(of node: UInt64) -> NodeReport { reports.first { $0.node == node } ?? NodeReport(node: node) }
 
     /// The members whose files may hold what this purge removes.
@@ -20,14 +21,15 @@ public struct Purges: Sendable, Equatable, ByteCodable {
         members.filter { report(of: $0).purge < purge }
     }
 
-    fileprivate mutating func note(_ report: NodeReport) {
+    fileprivate mutating func record(_ report: NodeReport) {
         reports = (reports.filter { $0.node != report.node } + [report]).suffix(Self.reportsKept)
     }
 
     public func encode(into writer: inout ByteWriter) { writer.put(due, reports) }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
-        (due, reports) = try (reader.next(), reader.readArray(atMost: Self.reportsKept))
+        due = try reader.next()
+        reports = try reader.readArray(atMost: Self.reportsKept)
     }
 }
 
@@ -37,7 +39,7 @@ public enum PurgeChange: Change {
     case begin
     case report(NodeReport)
 
-    /// They have the tag and the outcomes of `PrivacyChange`.
+    /// Purges share their tag and their outcomes with `PrivacyChange`.
     public static let kind = ChangeKind("purges", tag: 14, plain: 22, reply: 23)
 
     public func resealed(by resealer: Resealer) -> Self { self }
@@ -45,7 +47,7 @@ public enum PurgeChange: Change {
     public func apply(to state: inout ControlState, _ entry: ChangeEntry) -> PrivacyOutcome {
         guard case .report(let report) = self else { return .changed }
         guard report != state.purges.report(of: report.node) else { return .unchanged }
-        state.purges.note(report)
+        state.purges.record(report)
         return .changed
     }
 
@@ -66,13 +68,13 @@ public enum PurgeChange: Change {
 /// What a node says of its keys, files and tables.
 public struct NodeReport: Sendable, Equatable {
     public let node: UInt64
-    /// In its key file.
+    /// The keys in the node's key file.
     public var keys: [KeyID] = []
-    /// The last one that it has finished.
+    /// The last purge that the node has finished.
     public var purge: UInt64 = 0
     /// The keys of all sealed records in its tables and its state, when it looked after the last resealing.
     public var foundKeys: [KeyID] = []
-    /// Its table of payments is that of version 0.1, where deleting a whole month at once would take minutes.
+    /// The node's table of payments is not partitioned, so deleting a whole month at once would take minutes.
     public var lacksPartitions = false
 }
 

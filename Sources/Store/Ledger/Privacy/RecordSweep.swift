@@ -11,10 +11,13 @@ public struct RecordSweep: Change {
 
     /// A profile stays at least as long as its longest window, however soon retention deletes payments.
     private static let minimumProfileDays: UInt32 = 90
-    /// More erasures wait for the next pass.
+    /// The most erasures that one pass searches for. Any others wait for the next pass.
     public static let erasuresOfPass = 1_000
+    /// Rough sizes in bytes of a sweep without its arrays, and of one of their elements.
+    private static let headerBytes = 128
+    private static let keyBytes = 17
 
-    /// These three are as they were when the search began.
+    /// The time, the count of deletions and the policy are those of the state when the search began.
     let timeMicroseconds: Int64
     let deletions: UInt64
     let policy: RetentionPolicy?
@@ -26,9 +29,9 @@ public struct RecordSweep: Change {
     /// With this entry, the erasures up to this number are swept in all shards.
     public var finishedErasures: UInt64 = 0
 
-    /// One that has found nothing yet.
+    /// Creates a sweep that has found nothing yet.
     ///
-    /// - Parameter erasures: the oldest of `PrivacyState.unswept`. With none, it looks for all that expires.
+    /// - Parameter erasures: the oldest of `PrivacyState.unswept`. Without any, the sweep is for all that has expired.
     public init(of state: LedgerState, erasures: [Erasure]) {
         timeMicroseconds = state.timeMicroseconds
         deletions = state.privacy.deletions
@@ -37,7 +40,7 @@ public struct RecordSweep: Change {
     }
 
     public var count: Int { trimmed.count + deleted.count }
-    public var byteCount: Int { 128 + 17 * (count + erasedUsers.count) }
+    public var byteCount: Int { Self.headerBytes + Self.keyBytes * (count + erasedUsers.count) }
 
     public func resealed(by resealer: Resealer) -> Self { self }
 
@@ -57,7 +60,7 @@ public struct RecordSweep: Change {
     func expiry(in profiles: Profiles) -> RecordExpiry {
         let days = policy.map { Int64(max($0.fraudDays, $0.legitimateDays, Self.minimumProfileDays)) }
         return profiles.expiry(
-            erasedUsers: erasedUsers, cutoff: days.map { timeMicroseconds - $0 * 86_400_000_000 } ?? .min)
+            erasedUsers: erasedUsers, cutoff: days.map { timeMicroseconds - $0 * Limits.dayMicroseconds } ?? .min)
     }
 
     public func apply(to profiles: inout Profiles) {

@@ -5,9 +5,9 @@ public import Detection
 public struct RetentionPolicy: Sendable, Equatable {
     public static let dayRange: ClosedRange<UInt32> = 1...36_500
 
-    /// Without a label. Dead letters stay as long.
+    /// The days for a payment without a label. Dead letters stay as long.
     public let days: UInt32
-    /// At least `days`, like the next.
+    /// The days for labelled payments. Both are at least `days`.
     public let fraudDays: UInt32
     public let legitimateDays: UInt32
 
@@ -23,13 +23,19 @@ public struct RetentionPolicy: Sendable, Equatable {
 
     /// Payments with this verdict that occurred before the result have expired. Microseconds since 1970 UTC.
     public func cutoff(for verdict: Verdict?, at time: Int64) -> Int64 {
-        time - Int64(verdict == nil ? days : verdict == .fraud ? fraudDays : legitimateDays) * 86_400_000_000
+        let keptDays =
+            switch verdict {
+            case nil: days
+            case .fraud: fraudDays
+            default: legitimateDays
+            }
+        return time - Int64(keptDays) * Limits.dayMicroseconds
     }
 }
 
 /// Deletes the payments of a range that have expired at the entry's time.
 public struct Expiry: Sendable, Equatable {
-    /// A place in the order of occurrence, then id.
+    /// A position among the payments, which are ordered by their time of occurrence and then by their id.
     public struct Place: Sendable, Equatable {
         public let occurredAtMicroseconds: Int64
         public let id: TransactionID
@@ -45,7 +51,7 @@ public struct Expiry: Sendable, Equatable {
     public enum Scope: Sendable, Equatable {
         /// A few payments, and some dead letters.
         ///
-        /// - Parameter count: as many as the leader has counted.
+        /// - Parameter count: the number of rows that the leader has counted.
         case rows(after: Place, through: Place, count: UInt32)
         /// The ids of one of the leader's partitions.
         case partition(ClosedRange<TransactionID>)
@@ -80,12 +86,13 @@ extension Expiry.Scope: ByteCodable {
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
         switch try Tag(from: &reader) {
         case .rows:
-            func place() throws(MalformedBytes) -> Expiry.Place {
+            func readPosition() throws(MalformedBytes) -> Expiry.Place {
                 Expiry.Place(occurredAtMicroseconds: try reader.read(), id: try TransactionID(from: &reader))
             }
-            self = .rows(after: try place(), through: try place(), count: try reader.read())
+            self = .rows(after: try readPosition(), through: try readPosition(), count: try reader.read())
         case .partition:
-            let (first, last) = (try TransactionID(from: &reader), try TransactionID(from: &reader))
+            let first = try TransactionID(from: &reader)
+            let last = try TransactionID(from: &reader)
             guard first <= last else { throw MalformedBytes(offset: reader.offset, reason: "an empty range of ids") }
             self = .partition(first...last)
         }

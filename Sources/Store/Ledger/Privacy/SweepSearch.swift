@@ -1,7 +1,8 @@
 package import Basics
 public import Detection
 
-/// Finds the records of one shard that a `RecordSweep` must change. It holds a copy of that shard, for any thread.
+/// Finds the records of one shard that a `RecordSweep` must change. It holds a copy of that shard, so it can run on any
+/// thread.
 public struct SweepSearch: Sendable {
     public struct Step: Sendable {
         fileprivate var found: RecordSweep
@@ -20,7 +21,10 @@ public struct SweepSearch: Sendable {
         }
     }
 
-    private let blank: RecordSweep
+    /// The search yields to other work after so many records.
+    private static let recordsBetweenYields = 128
+
+    private let emptySweep: RecordSweep
     private let shard: RecordShard
     private let expiry: RecordExpiry
     /// Retention has deleted no payment of a later day.
@@ -28,18 +32,18 @@ public struct SweepSearch: Sendable {
 
     /// - Parameter erasures: see `RecordSweep.init`.
     public init(shard index: Int, of state: LedgerState, erasures: [Erasure]) {
-        blank = RecordSweep(of: state, erasures: erasures)
+        emptySweep = RecordSweep(of: state, erasures: erasures)
         shard = state.records[shard: index]
-        expiry = blank.expiry(in: state.profiles)
+        expiry = emptySweep.expiry(in: state.profiles)
         lastDay =
             erasures.isEmpty ? state.privacy.expiredBeforeMicroseconds.map { IndexEntry.Payment.day(of: $0) } : nil
     }
 
-    /// Reads until it has found `limit` records. Blocks.
+    /// Reads until it has found `limit` records. It blocks the calling thread.
     package func step(from first: RecordKey?, limit: Int, share: BackgroundShare = .unlimited) throws -> Step {
         var seen = 0
-        var step = Step(found: blank)
-        let erased = Set(blank.erasedUsers + blank.erasedUsers.map(IndexEntry.Payment.shortKey))
+        var step = Step(found: emptySweep)
+        let erased = Set(emptySweep.erasedUsers + emptySweep.erasedUsers.map(IndexEntry.Payment.shortKey))
         let kinds: [RecordKey.Kind] =
             erased.isEmpty ? RecordKey.Kind.allCases : [.device, .ip, .network, .value, .id, .key]
         try shard.scan(from: first) { key, bytes in
@@ -48,7 +52,7 @@ public struct SweepSearch: Sendable {
                 return false
             }
             seen += 1
-            if seen.isMultiple(of: 128) { share.giveWay() }
+            if seen.isMultiple(of: Self.recordsBetweenYields) { share.giveWay() }
             guard kinds.contains(key.kind) else { return true }
             let finding = try expiry.examine(bytes)
             if erased.isEmpty ? finding.hasExpiredCells : finding.hasErasedUser { step.found.trimmed.append(key) }
@@ -56,8 +60,8 @@ public struct SweepSearch: Sendable {
             guard key.kind.isOfIndex else { return true }
 
             let entry = try IndexEntry(decoding: finding.bytes)
-            if erased.isEmpty, entry.hasEnded(at: blank.timeMicroseconds) { step.found.trimmed.append(key) }
-            if case .payment(let payment) = entry.lifetime, payment.deletions < blank.deletions,
+            if erased.isEmpty, entry.hasEnded(at: emptySweep.timeMicroseconds) { step.found.trimmed.append(key) }
+            if case .payment(let payment) = entry.lifetime, payment.deletions < emptySweep.deletions,
                 payment.day <= lastDay ?? .min || erased.contains(payment.userKey)
             {
                 step.doubtful.append((key, entry.payments?.first ?? TransactionID(rawValue: key.bits)))

@@ -3,7 +3,7 @@ public import Basics
 /// Where a partition of a stream ended at some moment.
 public struct StreamEnd: Sendable, Equatable {
     public let partition: StreamPartition
-    /// Its `nextOffset` follows the last record.
+    /// The position's `nextOffset` follows the partition's last record.
     public let position: StreamPosition
 
     public init(_ partition: StreamPartition, _ position: StreamPosition) {
@@ -12,15 +12,18 @@ public struct StreamEnd: Sendable, Equatable {
     }
 }
 
-/// Erased customers whose records may still wait in a stream. Those records are dropped when they are read. From version
-/// 0.3 on.
+/// Erased customers whose records may still wait in a stream. Those records are dropped when they are read.
 struct UnreadErasures: Sendable, Equatable, ByteCodable {
     private struct Item: Sendable, Equatable {
         let userKeys: [UInt64]
         let end: StreamPosition
     }
 
-    /// Oldest first; never empty.
+    /// Lower bounds for encoded parts, which let the decoder refuse an impossible count.
+    private static let minimumPartitionBytes = 10
+    private static let minimumItemBytes = 22
+
+    /// The erasures that wait for each partition, oldest first. No array is empty.
     private var items: [StreamPartition: [Item]] = [:]
 
     /// The users whose records in this range are dropped, each with the offset from which on they count again.
@@ -38,7 +41,7 @@ struct UnreadErasures: Sendable, Equatable, ByteCodable {
         items.map { partition, items in items.count { !streams.hasPassed($0.end, of: partition) } }.max() ?? 0
     }
 
-    /// Also forgets what the ledger has read by now.
+    /// Adds an erasure, and forgets those whose ends the ledger has passed by now.
     mutating func add(_ userKeys: [UInt64], before ends: [StreamEnd], given streams: StreamOffsets) {
         for end in ends { items[end.partition, default: []].append(Item(userKeys: userKeys, end: end.position)) }
         for (partition, own) in items {
@@ -47,8 +50,9 @@ struct UnreadErasures: Sendable, Equatable, ByteCodable {
         }
     }
 
-    /// An operator has moved a partition. If that is back or to another stream, the offsets may be those of new records.
-    mutating func moved(_ change: StreamChange, from previous: StreamPosition?) {
+    /// Follows an operator's change of a partition's offset. After a move back or to another stream, the offsets may be
+    /// those of new records, so the partition's erasures are forgotten.
+    mutating func apply(_ change: StreamChange, from previous: StreamPosition?) {
         guard let previous else { return }
         if change.position?.clusterID != previous.clusterID || change.position?.nextOffset ?? 0 < previous.nextOffset {
             items[change.partition] = nil
@@ -68,9 +72,9 @@ struct UnreadErasures: Sendable, Equatable, ByteCodable {
     init() {}
 
     init(from reader: inout ByteReader) throws(MalformedBytes) {
-        for _ in 0..<(try reader.readCount(elementsOfAtLeast: 10)) {
+        for _ in 0..<(try reader.readCount(elementsOfAtLeast: Self.minimumPartitionBytes)) {
             let partition = try StreamPartition(from: &reader)
-            for _ in 0..<(try reader.readCount(elementsOfAtLeast: 22)) {
+            for _ in 0..<(try reader.readCount(elementsOfAtLeast: Self.minimumItemBytes)) {
                 let item = Item(userKeys: try reader.readUserKeys(), end: try StreamPosition(from: &reader))
                 items[partition, default: []].append(item)
             }
@@ -79,9 +83,11 @@ struct UnreadErasures: Sendable, Equatable, ByteCodable {
 }
 
 extension StreamOffsets {
+    /// Whether the ledger has consumed every record before this end, and none of them still waits.
     fileprivate func hasPassed(_ end: StreamPosition, of partition: StreamPartition) -> Bool {
-        self[partition].map { $0.clusterID == end.clusterID && $0.waiting.first ?? $0.nextOffset >= end.nextOffset }
-            ?? false
+        guard let position = self[partition], position.clusterID == end.clusterID else { return false }
+        let firstUnfinished = position.waiting.first ?? position.nextOffset
+        return firstUnfinished >= end.nextOffset
     }
 }
 

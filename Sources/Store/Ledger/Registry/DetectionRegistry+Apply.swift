@@ -4,27 +4,29 @@ import OrderedCollections
 public import Raft
 
 extension DetectionRegistry {
-    /// Makes a change, or leaves everything as it was. What it comes to depends on nothing but the content and the
-    /// arguments. Whether rules and models can be used at all is looked at before: see `RegistryChange.prepare`.
+    /// Applies a change completely, or leaves the registry as it was. The outcome depends only on the content and the
+    /// arguments, so it is the same on every node.
+    ///
+    /// The leader has checked earlier that it can use the rules or the model: see `RegistryChange.prepare`.
     package mutating func apply(_ change: RegistryChange, author: String, timeMicroseconds: Int64) -> RegistryOutcome {
         let mark = ChangeMark(revision: revision + 1, author: author, timeMicroseconds: timeMicroseconds)
         do throws(RegistryRefusal) {
-            guard let version = try make(change, mark) else { return .unchanged(version: unchangedVersion(change)) }
-            noteChange()
+            guard let version = try perform(change, mark) else { return .unchanged(version: unchangedVersion(change)) }
+            advanceRevision()
             return .changed(version: version)
         } catch {
             return .refused(error)
         }
     }
 
-    /// Without making the change.
+    /// The outcome that the change would have. The registry stays as it is.
     func outcome(of change: RegistryChange) -> RegistryOutcome {
         var trial = self
         return trial.apply(change, author: "", timeMicroseconds: 0)
     }
 
-    /// Nil if it is so already.
-    private mutating func make(_ change: RegistryChange, _ mark: ChangeMark) throws(RegistryRefusal) -> UInt64? {
+    /// Returns the new version of what was changed, or nil if the change has no effect.
+    private mutating func perform(_ change: RegistryChange, _ mark: ChangeMark) throws(RegistryRefusal) -> UInt64? {
         switch change {
         case .putRules(let text, let comment, let restores, let expecting):
             return try putRules(text, comment, restores, expecting, mark)
@@ -54,8 +56,8 @@ extension DetectionRegistry {
         case .shadowModel(let id): return try activate(id, .shadow, isRollBack: false, mark)
         case .removeModel(let id):
             guard id != activeModel, id != shadowModel else { throw .modelInUse(id) }
-            guard let position = models.firstIndex(where: { $0.id == id }) else { return nil }
-            models.remove(at: position)
+            guard let index = models.firstIndex(where: { $0.id == id }) else { return nil }
+            models.remove(at: index)
             return mark.revision
         case .setAlertLimit(let limit, let ranking): return setBudget(limit, ranking ?? alertRanking, mark)
         case .setAlertRanking(let ranking): return setBudget(alertLimit, ranking, mark)
@@ -68,7 +70,7 @@ extension DetectionRegistry {
             guard observing.isOn != isOn else { return nil }
             observing = Observing(isOn: isOn, mark: mark)
             return mark.revision
-        // The `ControlState` keeps its progress.
+        // The `ControlState` keeps the progress of the undo, so only the revision changes here.
         case .undoImport: return mark.revision
         case .changePlaceholders(let change): return try changePlaceholders(change) ? mark.revision : nil
         case .upgrade(let new, let isNew):
@@ -107,14 +109,14 @@ extension DetectionRegistry {
         }
     }
 
-    /// Whether the condition holds for what the change concerns.
+    /// Whether the precondition holds for the rules, list, model or setting that the change concerns.
     func meets(_ precondition: Precondition, _ change: RegistryChange) -> Bool {
         func stored(_ id: ModelID?) -> UInt64? { id.flatMap { model($0)?.id.rawValue } }
         switch change {
         case .putRules: return precondition.holds(for: activeRules)
         case .putList(let name, _, _, _, _), .deleteList(let name):
             return precondition.holds(for: lists[name]?.mark.revision)
-        // They have the version of their list.
+        // Entries have the version of their list.
         case .addToList(let name, let values, _): return meets(precondition, entries: values.map(\.key), of: name)
         case .removeFromList(let name, let keys): return meets(precondition, entries: keys, of: name)
         // A model never changes, so its id is its version.
@@ -135,17 +137,19 @@ extension DetectionRegistry {
     }
 }
 
-/// At which entries of the log the registry changed lately.
+/// The log indexes of the latest revisions of the registry.
 ///
-/// A leader changes the registry before it knows the index of the entry, so the indexes stand apart from what they are
-/// of: they are noted when the entry is committed, on every node alike.
+/// A leader changes the registry before it knows the index of the entry, so the indexes are kept outside the registry.
+/// Every node records an index when the entry is committed.
 public struct SettledChanges: Sendable, Equatable {
     private static let kept = 1024
+    private static let encodedChangeBytes = 16
 
+    /// The two arrays are parallel, oldest first.
     private var revisions: [UInt64] = []
     private var indexes: [LogIndex] = []
 
-    /// Nil: not committed yet, or too long ago.
+    /// Nil if the revision is not committed yet, or is too old to be kept.
     public func index(of revision: UInt64) -> LogIndex? {
         revisions.lastIndex(of: revision).map { indexes[$0] }
     }
@@ -169,7 +173,7 @@ public struct SettledChanges: Sendable, Equatable {
     }
 
     init(from reader: inout ByteReader) throws(MalformedBytes) {
-        let count = try reader.readCount(elementsOfAtLeast: 16)
+        let count = try reader.readCount(elementsOfAtLeast: Self.encodedChangeBytes)
         guard count <= Self.kept else { throw MalformedBytes(offset: reader.offset, reason: "\(count) changes") }
         for _ in 0..<count {
             revisions.append(try reader.read())

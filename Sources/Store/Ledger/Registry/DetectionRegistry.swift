@@ -2,58 +2,60 @@ public import Basics
 public import Detection
 import OrderedCollections
 
-/// What payments are judged by, beside their profiles: rules, lists and models, and how they came to be so.
+/// The rules, lists, models and settings that payments are judged by, with their recent history.
 ///
-/// A value of the replicated fold: equal changes leave equal content. Copies are cheap: they share the models and
-/// lists.
+/// The registry is part of the replicated state: the same changes leave the same content on every node. Copies are
+/// cheap, because they share the models and lists. `compiled`, `modelInputs`, `firstEnd` and the lists in `valueLists`
+/// are derived from the content. No checkpoint has them, so each change and each decoder must keep them up to date.
 public struct DetectionRegistry: Sendable, Equatable {
-    /// Versions of the rules, the active one included.
+    /// The most versions of the rules that are kept, the active one included.
     public static let rulesKept = 50
-    /// Of the rules' text.
+    /// The largest text of rules.
     public static let rulesBytes = 256 << 10
     public static let modelsKept = 8
-    /// Of one artifact.
+    /// The largest artifact of a model.
     public static let modelBytes = 4 << 20
     public static let activationsKept = 100
     public static let listsKept = 64
-    /// Over all lists.
+    /// The most entries of all lists together.
     public static let valuesKept = 100_000
 
     /// Rises with every change.
     public internal(set) var revision: UInt64 = 0
-    /// Oldest first; the last one is active. Empty: the rules that the program ships are, as version 0.
+    /// Oldest first; the last one is active. While it is empty, the standard rules are active as version 0.
     public internal(set) var rules: [RuleVersion] = []
     /// The cluster's version, which says how the stored rules are read.
     public internal(set) var version = ClusterVersion.initial
-    /// The active rules, if there are own ones. Only a program of another version can have stored some that don't compile.
+    /// The active rules, or nil while the standard rules are active. Compiling fails only for rules that another
+    /// version of the program has stored.
     var compiled: Result<RuleProgram, RuleError>?
     var inheritedCounters: [InheritedCounter] = [] {
         didSet { updateModelInputs() }
     }
-    /// By name, in the order in which they came.
+    /// The lists by name, oldest first.
     var lists: OrderedDictionary<String, ValueList> = [:]
-    /// In the order in which they came.
+    /// Oldest first.
     public internal(set) var models: [StoredModel] = []
     public internal(set) var activeModel: ModelID?
     public internal(set) var shadowModel: ModelID?
     public internal(set) var modelInputs = ModelInputs()
     /// Oldest first.
     public internal(set) var activations: [ModelActivation] = []
-    /// How many alerts the engine may choose; nil: the active model's threshold does.
+    /// How many alerts the engine may choose. Without a limit, the active model's threshold decides.
     public internal(set) var alertLimit: AlertLimit?
     public internal(set) var alertRanking = AlertRanking.probability
-    /// Who set the limit or the ranking last; nil: nobody has.
+    /// The last change of the limit or the ranking; nil if there was none.
     public internal(set) var alertLimitMark: ChangeMark?
     /// The last change of the rates; nil if there was none.
     public internal(set) var ratesMark: ChangeMark?
     public internal(set) var observing = Observing()
     public internal(set) var placeholders = Placeholders.upgraded
-    /// What the lists come to for the rules.
+    /// The lists in the form in which rules look values up.
     public internal(set) var valueLists = ValueLists()
-    /// Of all entries of lists; `Int64.max`: none has an end.
+    /// The earliest end of any entry of a list, or `Int64.max` if no entry has an end.
     var firstEnd = Int64.max
-    /// Another object after each change, so that who has made something of the content can tell whether it is still
-    /// that.
+    /// Each change replaces this object. Code that caches something derived from the registry compares identities to
+    /// see whether its cache is still valid.
     private(set) var identity = Identity()
 
     public final class Identity: Sendable {}
@@ -62,11 +64,11 @@ public struct DetectionRegistry: Sendable, Equatable {
 
     /// One version of the rules.
     public struct RuleVersion: Sendable, Equatable {
-        /// From 1.
+        /// The first version has the number 1.
         public let number: UInt64
         public let text: String
         public let comment: String
-        /// It is a roll back to this version.
+        /// The version that this one rolls back to, if it is a rollback.
         public let restores: UInt64?
         public let mark: ChangeMark
     }
@@ -75,22 +77,22 @@ public struct DetectionRegistry: Sendable, Equatable {
         public let kind: ListKind
         public internal(set) var description: String
         var values = ListEntries()
-        /// Of the last change.
+        /// The last change of the list.
         public internal(set) var mark: ChangeMark
 
         public var count: Int { values.count }
 
         public subscript(key: UInt64) -> Value? { values[key] }
 
-        /// In the order in which they came.
+        /// A page of the entries, oldest first.
         public func page(offset: Int, limit: Int) -> [Value] { values.page(offset: offset, limit: limit) }
 
-        /// The entries that exist, in the order in which they came.
+        /// The entries that have one of these keys, oldest first.
         public func entries(of keys: [UInt64]) -> [Value] { values.entries(of: keys) }
 
         public struct Value: Sendable, Equatable {
             public let value: ListedValue
-            /// It came with this change.
+            /// The change that added the entry.
             public let mark: ChangeMark
             public internal(set) var details = ListEntryDetails()
         }
@@ -104,29 +106,30 @@ public struct DetectionRegistry: Sendable, Equatable {
 
     public struct ModelActivation: Sendable, Equatable {
         public let role: ModelRole
-        /// Nil: none.
+        /// Nil if no model has the role afterwards.
         public let model: ModelID?
         public let previous: ModelID?
         public let isRollBack: Bool
         public let mark: ChangeMark
     }
 
-    /// The number of the rules that are active; 0: those that the program ships.
+    /// The number of the active rules; 0 for the standard rules.
     public var activeRules: UInt64 { rules.last?.number ?? 0 }
-    /// Their text; nil: those that the program ships.
+    /// The text of the active rules; nil for the standard rules.
     public var activeRulesText: String? { rules.last?.text }
 
     public func list(_ name: String) -> ValueList? { lists[name] }
-    /// Without the reserved ones.
+    /// The names of all lists but the reserved ones.
     public var listNames: [String] { lists.keys.elements.filter { !Self.isReserved(list: $0) } }
     /// Whether the list holds blocks or allowances.
     public static func isReserved(list name: String) -> Bool { name == Allowances.list || BlockKind(list: name) != nil }
 
     public func model(_ id: ModelID) -> StoredModel? { models.first { $0.id == id } }
 
-    /// The active model before the present one, if it is still there; outer nil: there is nothing to go back to.
+    /// The latest model that was active before the present one and is still stored. `.some(nil)` means that the rules
+    /// decided alone then, and nil that there is nothing to go back to.
     public var modelToRollBackTo: ModelID?? {
-        // What was rolled back is not gone back to: each roll back goes one further.
+        // A rollback never returns to a model that was rolled back, so each one goes one step further back.
         var path: [ModelID?] = []
         for activation in activations where activation.role == .active {
             if path.isEmpty { path.append(activation.previous) }
@@ -144,7 +147,7 @@ public struct DetectionRegistry: Sendable, Equatable {
         return nil
     }
 
-    /// The rest follows from these.
+    /// Compares the content. Derived properties and `version` do not count.
     public static func == (one: Self, other: Self) -> Bool {
         (one.revision, one.rules, one.lists, one.models) == (other.revision, other.rules, other.lists, other.models)
             && (one.activeModel, one.shadowModel, one.activations, one.alertLimit, one.alertLimitMark)
@@ -154,22 +157,24 @@ public struct DetectionRegistry: Sendable, Equatable {
             && (one.rates, one.ratesMark, one.placeholders) == (other.rates, other.ratesMark, other.placeholders)
     }
 
-    mutating func noteChange() {
+    /// Follows every change that had an effect.
+    mutating func advanceRevision() {
         revision += 1
-        noteNewContent()
+        markContentChanged()
         updateModelInputs()
     }
 
-    mutating func noteNewContent() {
+    /// Invalidates the caches that depend on `identity`, without a new revision.
+    mutating func markContentChanged() {
         identity = Identity()
-        noteFirstEnd()
+        updateFirstEnd()
     }
 }
 
 /// What a model is used for.
 public enum ModelRole: UInt8, Sendable, CaseIterable, ByteCodable {
     case active = 0
-    /// It scores beside the active one, and decides nothing.
+    /// The model scores beside the active one, and decides nothing.
     case shadow = 1
 
     public var name: String {
@@ -182,7 +187,7 @@ public enum ModelRole: UInt8, Sendable, CaseIterable, ByteCodable {
 
 /// Who changed something and when.
 public struct ChangeMark: Sendable, Equatable {
-    /// Of the registry by that change; `LedgerState` knows its place in the log.
+    /// The registry's revision after the change. `SettledChanges` has its index in the log.
     public let revision: UInt64
     /// At most 255 bytes.
     public let author: String
@@ -191,6 +196,9 @@ public struct ChangeMark: Sendable, Equatable {
 }
 
 extension DetectionRegistry {
+    /// A lower bound for a list and its name, which lets the decoder refuse an impossible count.
+    private static let minimumListBytes = 16
+
     /// Equal content gives equal bytes. The alert limit and the details of entries are in `encodeAdditions`.
     func encode(into writer: inout ByteWriter) {
         writer.put(revision, rules, UInt32(lists.count))
@@ -204,7 +212,8 @@ extension DetectionRegistry {
         self.version = version
         revision = try reader.read()
         rules = try reader.readArray(atMost: Self.rulesKept)
-        let count = try reader.readCount(elementsOfAtLeast: 16)
+        let count = try reader.readCount(elementsOfAtLeast: Self.minimumListBytes)
+        // The one additional list is that of the allowances.
         guard count <= Self.listsKept + Self.blockListsKept + 1 else {
             throw MalformedBytes(offset: reader.offset, reason: "\(count) lists")
         }

@@ -1,28 +1,28 @@
 public import Basics
 public import Detection
 
-/// A change of what payments are judged by.
+/// A change of the `DetectionRegistry`.
 public enum RegistryChange: Sendable, Equatable {
-    /// The rules become these. With `expecting`, only if that version is active. `restores`: it is a roll back.
+    /// Replaces the rules. With `expecting`, that version must be active. A rollback names its version in `restores`.
     case putRules(text: String, comment: String, restores: UInt64?, expecting: UInt64?)
     /// Replaces all own rates.
     case putRates(OwnRates)
     case changePlaceholders(PlaceholderChange)
-    /// The list becomes this, or comes into being.
+    /// Replaces or creates a list.
     case putList(
         name: String, kind: ListKind, description: String, values: [ListedValue],
         details: ListEntryDetails = ListEntryDetails())
     /// Values that the list has already get the details too.
     case addToList(name: String, values: [ListedValue], details: ListEntryDetails = ListEntryDetails())
-    /// By the values' own keys.
+    /// Removes the entries that have one of these keys as `ListedValue.key`.
     case removeFromList(name: String, keys: [UInt64])
     case deleteList(name: String)
     case putModel(id: ModelID, artifact: [UInt8])
-    /// Nil: rules alone.
+    /// With nil, the rules decide alone.
     case activateModel(ModelID?)
-    /// Back to an earlier model, if `from` is active still.
+    /// Returns to an earlier model, if `from` is still active.
     case rollBackModel(to: ModelID?, from: ModelID?)
-    /// Nil: none is in shadow any more.
+    /// With nil, no model is in shadow any more.
     case shadowModel(ModelID?)
     case removeModel(ModelID)
     /// Without a limit thresholds choose the alerts. Without a ranking the present one stays.
@@ -32,15 +32,15 @@ public enum RegistryChange: Sendable, Equatable {
     /// Begins an `ImportUndo`. It changes what payments are judged by, so it may need a second person.
     /// - Parameter extent: what it deletes, in words for that person.
     case undoImport(name: String, through: UInt64, extent: String)
-    /// The cluster keeps to this version from now on: part of a `VersionChange`.
+    /// Raises the cluster's version, as part of a `VersionChange`.
     /// - Parameter isNew: the cluster has had neither a version nor a payment, and begins with an alert budget.
     case upgrade(ClusterVersion, isNew: Bool)
 }
 
 public enum RegistryOutcome: ChangeOutcome {
-    /// The number of the rules, or the revision of the list or model.
+    /// The version is the number of the rules, or the revision of the list or model.
     case changed(version: UInt64)
-    /// It was so already.
+    /// The registry already was as the change asks.
     case unchanged(version: UInt64)
     case refused(RegistryRefusal)
 
@@ -55,9 +55,9 @@ public enum RegistryOutcome: ChangeOutcome {
 
 /// Why a change can't be made.
 public enum RegistryRefusal: Error, Sendable, Equatable, CustomStringConvertible {
-    /// The rules that were to be active are not.
+    /// Other rules are active than the change expects.
     case rulesChanged(active: UInt64)
-    /// The model that was to be active is not.
+    /// Another model is active than the change expects.
     case modelChanged(active: ModelID?)
     case unknownList(name: String)
     case unknownModel(ModelID)
@@ -69,9 +69,9 @@ public enum RegistryRefusal: Error, Sendable, Equatable, CustomStringConvertible
     case tooManyValues(limit: Int)
     case tooManyBlockedFields(limit: Int)
     case listKindDiffers(name: String, kind: ListKind)
-    /// The leader can't use what is to be put: it is of another version of the program.
+    /// The leader can't use the new content, for example because it is meant for another version of the program.
     case unusable(reason: String)
-    /// It needs the version to which the cluster is being upgraded.
+    /// The change needs the version to which the cluster is being upgraded.
     case upgradeUnfinished(what: String)
     /// What is to be changed does not meet the change's `Precondition`.
     case preconditionFailed
@@ -112,14 +112,13 @@ extension RegistryChange: Change {
 
     public func apply(to state: inout ControlState, _ entry: ChangeEntry) -> RegistryOutcome {
         let outcome = state.registry.apply(self, author: entry.author, timeMicroseconds: entry.timeMicroseconds)
-        // What belonged to models or a budget that are gone.
+        // Drop the figures of models that are gone, and the budgets if the limit is gone.
         state.reports.keep(state.registry)
-        state.watches.keep(state.registry, state.reports, at: entry.timeMicroseconds)
+        state.watches.reconcile(with: state.registry, state.reports, at: entry.timeMicroseconds)
         if state.registry.alertLimit == nil { state.budgets = AlertBudgets() }
         if case .undoImport(let name, let through, _) = self { state.beginUndo(ofImport: name, through: through) }
         return outcome
     }
-
 }
 
 // MARK: - Between nodes, in the log, and in the table of changes
@@ -232,20 +231,33 @@ extension RegistryChange: ByteCodable {
         }
     }
 
-    /// About as many as it encodes to.
+    /// Rough sizes in bytes for the parts of a change that `byteCount` does not measure.
+    private enum Estimate {
+        /// The tag, lengths and numbers around a text, an artifact or the rates.
+        static let framing = 64
+        /// A change that has at most a name and a few numbers.
+        static let smallChange = 128
+        /// The name, description and details of a list.
+        static let listHeader = 256
+        /// The keys and lengths of one `ListedValue`.
+        static let listedValue = 32
+    }
+
     public var byteCount: Int {
         switch self {
-        case .putRules(let text, let comment, _, _): text.utf8.count + comment.utf8.count + 64
+        case .putRules(let text, let comment, _, _): text.utf8.count + comment.utf8.count + Estimate.framing
         case .putList(_, _, _, let values, let details), .addToList(_, let values, let details):
-            values.reduce(256 + (details.reason?.sealed.count ?? 0)) { $0 + 32 + $1.sealed.count }
-        case .putRates(let rates): 64 + rates.unitsPerEuro.count * 12
+            values.reduce(Estimate.listHeader + (details.reason?.sealed.count ?? 0)) {
+                $0 + Estimate.listedValue + $1.sealed.count
+            }
+        case .putRates(let rates): Estimate.framing + rates.unitsPerEuro.count * OwnRates.encodedRateBytes
         case .changePlaceholders(let change): change.byteCount
-        case .removeFromList(_, let keys): 128 + keys.count * 8
-        case .putModel(_, let artifact): artifact.count + 64
-        case .undoImport(let name, _, let extent): name.utf8.count + extent.utf8.count + 64
+        case .removeFromList(_, let keys): Estimate.smallChange + keys.count * MemoryLayout<UInt64>.size
+        case .putModel(_, let artifact): artifact.count + Estimate.framing
+        case .undoImport(let name, _, let extent): name.utf8.count + extent.utf8.count + Estimate.framing
         case .deleteList, .activateModel, .rollBackModel, .shadowModel, .removeModel, .setAlertLimit, .setObserving,
             .setAlertRanking, .upgrade:
-            128
+            Estimate.smallChange
         }
     }
 }
@@ -296,7 +308,7 @@ extension RegistryOutcome {
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
         func limit() throws(MalformedBytes) -> Int {
-            Int(truncatingIfNeeded: try reader.read(UInt64.self) & 0xFFFF_FFFF)
+            Int(truncatingIfNeeded: try reader.read(UInt64.self) & UInt64(UInt32.max))
         }
         switch try Tag(from: &reader) {
         case .changed: self = .changed(version: try reader.read())

@@ -16,7 +16,7 @@ extension DetectionRegistry {
     mutating func putRules(
         _ text: String, _ comment: String, _ restores: UInt64?, _ expecting: UInt64?, _ mark: ChangeMark
     ) throws(RegistryRefusal) -> UInt64? {
-        // A repetition of what was done is no conflict with itself.
+        // This comes before the check of `expecting`, so that a repeated request does not conflict with itself.
         guard text != (activeRulesText ?? program.text) else { return nil }
         if let expecting, expecting != activeRules { throw .rulesChanged(active: activeRules) }
         let number = activeRules + 1

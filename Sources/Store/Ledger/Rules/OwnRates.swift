@@ -3,6 +3,9 @@ public import Detection
 
 /// The exchange rates that replace built-in ones.
 public struct OwnRates: Sendable, Equatable, CustomStringConvertible {
+    /// An encoded rate is a currency of 4 bytes and a number of 8.
+    static let encodedRateBytes = 12
+
     public let unitsPerEuro: [CurrencyTag: Double]
 
     public init(_ unitsPerEuro: [CurrencyTag: Double]) { self.unitsPerEuro = unitsPerEuro }
@@ -11,7 +14,7 @@ public struct OwnRates: Sendable, Equatable, CustomStringConvertible {
         unitsPerEuro.sorted { $0.key.rawValue < $1.key.rawValue }
     }
 
-    /// What setting them does, for approvals and the audit log.
+    /// Describes the change that sets these rates, for approvals and the audit log.
     public var description: String {
         guard !unitsPerEuro.isEmpty else { return "use only the built-in rates" }
         return "replace the own rates with 1 EUR = " + sorted.map { "\($0.value) \($0.key)" }.joined(separator: ", ")
@@ -26,7 +29,7 @@ extension OwnRates: ByteCodable {
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
         var rates: [CurrencyTag: Double] = [:]
-        for _ in 0..<(try reader.readCount(elementsOfAtLeast: 12)) {
+        for _ in 0..<(try reader.readCount(elementsOfAtLeast: Self.encodedRateBytes)) {
             let currency = CurrencyTag(rawValue: try reader.read())
             let units = Double(bitPattern: try reader.read())
             guard currency.exponent != nil, ExchangeRates.range ~= units,

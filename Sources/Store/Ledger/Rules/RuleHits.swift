@@ -4,7 +4,7 @@ import Detection
 /// How often each rule of one version has fired. Records name their rules, so every node counts the same.
 struct RuleHits: Sendable, Equatable {
     fileprivate var version: UInt64 = 0
-    /// By position in the text, up to the last rule that has fired.
+    /// One count for each rule in the order of the text, up to the last rule that has fired.
     fileprivate var counts: [UInt64] = []
 }
 
@@ -28,19 +28,23 @@ extension ControlState {
         return hits
     }
 
-    /// The first releases left no trace of payments here, so a conversion must leave none of those after a node's checkpoint.
+    /// Resets the version while no rule has fired. `countHits` sets it at any payment, but a stored checkpoint may lack
+    /// the hits altogether. Without the reset, converted states would differ by the checkpoint that each node began at.
     mutating func forgetUncountedHits() {
         if ruleHits.counts.isEmpty { ruleHits = RuleHits() }
     }
 
     mutating func countHits(of records: [LedgerRecord]) {
         let active = registry.activeRules
-        if ruleHits.version != active { (ruleHits.version, ruleHits.counts) = (active, []) }
-        for place in records.indices {
-            var fired = records[place].scores.fired
-            while let position = fired.popFirst() {
-                while ruleHits.counts.count <= position { ruleHits.counts.append(0) }
-                ruleHits.counts[position] += 1
+        if ruleHits.version != active {
+            ruleHits.version = active
+            ruleHits.counts = []
+        }
+        for index in records.indices {
+            var fired = records[index].scores.fired
+            while let rule = fired.popFirst() {
+                while ruleHits.counts.count <= rule { ruleHits.counts.append(0) }
+                ruleHits.counts[rule] += 1
             }
         }
     }

@@ -1,13 +1,13 @@
 import Basics
 public import Raft
 
-/// The beginnings of timelines that no entry makes. The node is stopped, and the only voter.
+/// A restore and a recovery begin a timeline without a log entry. The node is stopped then, and is the only voter.
 extension LedgerState {
     /// Makes a restored state that of a new cluster, whose log goes on after `index`.
     public mutating func beginNewCluster(after index: LogIndex, timeline id: TimelineID = .random()) {
         control.timeline = Timeline(id: id)
         control.backups = BackupProgress()
-        // The old cluster may still run.
+        // The old cluster may still run, so this one leaves webhooks and Kafka alone until an operator resumes them.
         control.isPaused = true
         skip(to: index)
     }

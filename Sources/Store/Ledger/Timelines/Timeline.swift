@@ -39,8 +39,10 @@ public struct Timeline: Codable, Sendable, Equatable {
     }
 }
 
-/// Written as 16 hexadecimal digits.
+/// The random id of a timeline, written as 16 hexadecimal digits.
 public struct TimelineID: RawRepresentable, Codable, Hashable, Sendable, LosslessStringConvertible {
+    private static let digitCount = 16
+
     public let rawValue: UInt64
 
     public init(rawValue: UInt64) { self.rawValue = rawValue }
@@ -54,7 +56,7 @@ public struct TimelineID: RawRepresentable, Codable, Hashable, Sendable, Lossles
 
     public var description: String {
         let digits = String(rawValue, radix: 16)
-        return String(repeating: "0", count: 16 - digits.count) + digits
+        return String(repeating: "0", count: Self.digitCount - digits.count) + digits
     }
 }
 
