@@ -3,7 +3,7 @@ struct BoundedList<let limit: Int, Element: BitwiseCopyable & Sendable>: Bitwise
     private var elements: InlineArray<limit, Element>
     private(set) var count = 0
 
-    /// `filler` fills the unused places.
+    /// - Parameter filler: the value of the unused elements.
     init(filler: Element) { elements = InlineArray(repeating: filler) }
 
     var isEmpty: Bool { count == 0 }
@@ -28,7 +28,8 @@ struct BoundedList<let limit: Int, Element: BitwiseCopyable & Sendable>: Bitwise
         return nil
     }
 
-    /// For loops: the compiler may copy the whole list for each use of the subscript.
+    /// Passes the elements to `body`. Loops use this, because the compiler may copy the whole list for each use of the
+    /// subscript.
     @inline(__always)
     func withElements<Result>(_ body: (UnsafeBufferPointer<Element>) -> Result) -> Result {
         withUnsafeBytes(of: elements) {
@@ -85,8 +86,8 @@ struct BoundedList<let limit: Int, Element: BitwiseCopyable & Sendable>: Bitwise
 
 /// A large value behind one reference, with copy on write.
 ///
-/// A profile that has left the `Records` is passed on that way.
-/// The value is accessed by its address, because reading a class's property would copy all of it.
+/// `UserProfile` and `MerchantProfile` hold a profile in it once the profile is copied out of the `Records`. The value
+/// is accessed by its address, because reading a class's property would copy all of it.
 struct Box<Value: Sendable>: @unchecked Sendable {
     private final class Storage: ManagedBuffer<Void, Value> {
         deinit { withUnsafeMutablePointerToElements { _ = $0.deinitialize(count: 1) } }
@@ -100,7 +101,8 @@ struct Box<Value: Sendable>: @unchecked Sendable {
         storage.withUnsafeMutablePointerToElements { $0.initialize(to: value) }
     }
 
-    /// Straight from one place to the other: passed as a value, it would be copied twice.
+    /// Gives this box its own storage. It copies from address to address, because passing the value would copy it
+    /// twice.
     private mutating func separate() {
         let own = Storage.create(minimumCapacity: 1) { _ in }
         storage.withUnsafeMutablePointerToElements { shared in

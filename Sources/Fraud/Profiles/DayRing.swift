@@ -1,4 +1,6 @@
-/// What happened on each of the latest days, in a ring with a slot for each.
+/// Keeps figures for each of the latest days, in a ring with one slot for each day.
+///
+/// The ring holds the `length` days up to and including `latest`. A slot is cleared before another day uses it.
 protocol DayRing {
     /// The number of days, a power of two.
     static var length: Int32 { get }
@@ -12,7 +14,7 @@ extension DayRing {
 
     func holds(_ day: Int32) -> Bool { day <= latest && day > latest - Self.length }
 
-    /// Makes room for the day. False if it is too old.
+    /// Makes room for the day. Returns false if the day is too old for the ring.
     mutating func advance(to day: Int32) -> Bool {
         guard day > latest else { return holds(day) }
         clear(max(latest + 1, day - Self.length + 1)...day)

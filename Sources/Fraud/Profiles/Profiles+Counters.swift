@@ -15,7 +15,7 @@ extension Profiles {
     /// Counts an event that was judged, with the same effect as the two steps above.
     public mutating func count(_ event: PlannedEvent, _ ruling: Ruling) { counters.count(event, ruling, in: &records) }
 
-    // The same three for an event that is not planned yet.
+    // These three overloads plan the event first.
     public mutating func count(undecided event: PaymentEvent) -> Counts { count(undecided: counters.plan(event)) }
     public mutating func count(_ ruling: Ruling, of event: PaymentEvent) { count(ruling, of: counters.plan(event)) }
     public mutating func count(_ event: PaymentEvent, _ ruling: Ruling) { count(counters.plan(event), ruling) }

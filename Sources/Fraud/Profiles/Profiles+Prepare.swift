@@ -25,7 +25,7 @@ public struct PreparedEvents: Sendable {
 
 /// To prepare an event is to plan it and to fetch its records. The counters' definitions must stay until it is counted.
 extension Profiles {
-    /// So many payments are best prepared together.
+    /// The best number of payments to prepare together.
     public static let preparedTogether = 64
 
     public var preparer: EventPreparer { EventPreparer(plan: counters.plan, stored: records.stored) }
@@ -40,7 +40,7 @@ extension Profiles {
         return planned
     }
 
-    /// - Parameter ahead: has these events from `position` on. They may have arrived at another time since.
+    /// - Parameter ahead: has these events from `position` on. An event whose time has changed since is planned again.
     public mutating func prepare(
         _ events: ArraySlice<PaymentEvent>, from ahead: PreparedEvents, at position: Int
     ) -> [PlannedEvent] {
@@ -48,22 +48,22 @@ extension Profiles {
         var planned: [PlannedEvent] = []
         planned.reserveCapacity(events.count)
         for event in events {
-            let early = position + planned.count
-            let time = ahead.planned[early].event.occurredAtMicroseconds
+            let aheadIndex = position + planned.count
+            let time = ahead.planned[aheadIndex].event.occurredAtMicroseconds
             let isCurrent = hasSameTerms && event.occurredAtMicroseconds == time
             planned.append(
-                isCurrent ? PlannedEvent(event: event, terms: ahead.planned[early].terms) : counters.plan(event))
+                isCurrent ? PlannedEvent(event: event, terms: ahead.planned[aheadIndex].terms) : counters.plan(event))
         }
         records.prefetch(counters.plan.keys(of: planned), from: ahead.records)
         return planned
     }
 
-    /// The records of the event's profiles.
+    /// Appends the keys of the records that hold the event's profiles.
     static func addKeys(of event: PaymentEvent, to keys: inout [RecordKey]) {
         keys.append(RecordKey(.user, event.userKey))
         keys.append(RecordKey(.merchant, event.merchantKey))
-        Origins.forEach(of: event) { keys.append(RecordKey($0.kind, $1)) }
+        Origins.forEach(of: event) { origin, key in keys.append(RecordKey(origin.kind, key)) }
         if event.counterpartyKey != 0 { keys.append(RecordKey(.user, event.counterpartyKey)) }
-        event.forEachDetail { keys.append($1) }
+        event.forEachDetail { _, key in keys.append(key) }
     }
 }

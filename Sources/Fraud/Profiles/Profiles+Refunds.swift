@@ -2,11 +2,11 @@ import Basics
 import Events
 import RecordStore
 
-/// What a customer can still get back, from version 0.5 on: the payments that went through, less the refunds.
+/// Keeps the balance that a customer can still get back: the payments that went through, less the refunds.
 ///
 /// A guest has no profile, so the card and the e-mail address keep that balance, as long as only guests have used them.
 extension Profiles {
-    /// Nil is unknown.
+    /// Returns nil if the balance is unknown.
     func refundableEuros(for refund: PaymentEvent, _ user: UserProfile?) -> Double? {
         guard refund.userKey == 0 else { return user?.state.refundableEuros ?? 0 }
         let balances = refund.keysOfBalance.map { key in
@@ -20,7 +20,7 @@ extension Profiles {
     }
 
     /// - Parameter before: nil for a new event, which has just got its decision.
-    mutating func foldBalance(from before: PaymentFacts?, to after: PaymentFacts) {
+    mutating func updateRefundBalance(from before: PaymentFacts?, to after: PaymentFacts) {
         let event = after.event
         guard event.kind == .refund || event.kind == .payment && event.userKey == 0,
             before?.course != after.course || before?.event.detailKeys != event.detailKeys
@@ -35,10 +35,11 @@ extension Profiles {
         guard event.userKey == 0 else {
             // A customer without a profile has paid nothing, so there is nothing to subtract from.
             guard hasProfile(ofUser: event.userKey) else { return }
-            return changeUser(event.userKey) { user in
-                user.beginCourses()
+            changeUser(event.userKey) { user in
+                user.beginTrackingCourses()
                 user.refundedCents = min(max(user.refundedCents + cents, 0), limit)
             }
+            return
         }
         for key in event.keysOfBalance {
             guard let balance = records.read(key, { $0.origin?.value.guestCents }) else { continue }
@@ -53,12 +54,12 @@ extension PaymentEvent {
 }
 
 extension UserState {
-    /// The payments before the last 32 attempts are estimated, rather too high.
+    /// The payments before the recent attempts are estimated. The estimate errs on the high side.
     fileprivate var refundableEuros: Double {
         var paid = recent.withElements { attempts in
             attempts.reduce(0) { $0 + ($1.course == .wentThrough ? Double($1.euros) : 0) }
         }
-        if let earlier = knowsCourses ? settled : habits {
+        if let earlier = tracksCourses ? settled : habits {
             let count = Double(earlier.count)
             paid += min(count * earlier.largestEuros, count * earlier.meanEuros + earlier.largestEuros)
         }

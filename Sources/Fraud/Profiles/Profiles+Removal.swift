@@ -3,7 +3,7 @@ public import RecordStore
 
 /// Says what has ended in the records of profiles and counters. It is small, so a search can take it to another thread.
 public struct RecordExpiry: Sendable {
-    /// By the number of each counter that exists.
+    /// The `CellStore.horizon` of each counter that exists, by its number.
     fileprivate let horizons: [UInt32: Int32]
     fileprivate let erasedMarks: Set<UInt32>
     /// Profiles that were last used before this time have expired.
@@ -38,7 +38,7 @@ public struct RecordExpiry: Sendable {
         let lastUse =
             record.user?.value.lastAt ?? record.merchant?.value.lastUseMicroseconds
             ?? record.origin?.value.lastUseMicroseconds
-        guard let account = record.account else { return lastUse ?? .max < cutoffMicroseconds }
+        guard let account = record.account else { return (lastUse ?? .max) < cutoffMicroseconds }
         return max(lastUse ?? 0, account.lastMicroseconds) < cutoffMicroseconds
     }
 }
@@ -53,7 +53,7 @@ extension Profiles {
         }
     }
 
-    /// An erasure has a merchant's key if its customer has received transfers. That profile shows them.
+    /// Removes the merchant profile of a customer who has received transfers, because that profile shows the transfers.
     private mutating func erase(payee: UInt64) {
         let key = RecordKey(.merchant, payee)
         guard records.read(key, { $0.merchant != nil }) else { return }
@@ -126,15 +126,15 @@ extension Profiles {
         if key.kind == .user, records[fraudsOf: mark] > 0 { records[fraudsOf: mark] = 0 }
     }
 
-    private mutating func removeCells(of key: RecordKey, where isMeant: (StoredCell) -> Bool) {
-        let removed = records.read(key) { $0.cells.filter(isMeant) }
+    private mutating func removeCells(of key: RecordKey, where matches: (StoredCell) -> Bool) {
+        let removed = records.read(key) { $0.cells.filter(matches) }
         guard !removed.isEmpty else { return }
-        records.update(key) { record, _ in record.cells.removeAll(where: isMeant) }
+        records.update(key) { record, _ in record.cells.removeAll(where: matches) }
         forEachCellStore { store, _ in store.count -= Int64(removed.count { $0.counter == store.number }) }
     }
 
     mutating func forEachCellStore(_ change: (inout CellStore, inout Records) -> Void) {
         change(&overflow.store, &records)
-        for place in counters.entries.indices { change(&counters.entries[place].counter.store, &records) }
+        for index in counters.entries.indices { change(&counters.entries[index].counter.store, &records) }
     }
 }

@@ -1,10 +1,10 @@
-/// How a leader takes back an entry that is not committed, and a replay a trial.
+/// Savepoints let a leader undo an entry that is not committed, and let a replay undo a trial.
 ///
-/// The records log their own changes. All else is a small value, so a savepoint is a copy of it, and no change needs an undo
-/// of its own.
+/// The records log their own changes. All else is a small value, so a savepoint is a copy of it, and no change needs an
+/// undo of its own.
 extension Profiles {
     public struct Savepoint: Sendable {
-        /// Without its records, which the next change would otherwise have to copy.
+        /// The copy has no records. If it shared them, the next change would have to copy them.
         fileprivate let profiles: Profiles
         fileprivate let records: Records.Savepoint
     }

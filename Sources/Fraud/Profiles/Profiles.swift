@@ -4,11 +4,26 @@ public import RecordStore
 
 /// The profiles of users, merchants and origins, and the counters.
 ///
-/// What belongs to one key is in `records`, and none of it is forgotten. In memory a user takes at most
-/// `UserProfile.byteCount` + `overheadBytes` bytes (3.3 KB), a merchant `MerchantProfile.byteCount` + `overheadBytes` (2 KB).
+/// A payment goes through three stages here. `prepare` fetches its records. `stage` computes its features from the
+/// profiles as they were before it. `apply` then adds it to them: see `Profiles+Apply`. Equal events in equal order
+/// give the same profiles on every node, to the bit, so the types and the order of floating-point operations must not
+/// change.
+///
+/// What belongs to one key is in `records`, and only an erasure, retention or the end of a counter's window removes it.
+/// In memory a user takes at most `UserProfile.byteCount` + `overheadBytes` bytes (3.3 KB), a merchant
+/// `MerchantProfile.byteCount` + `overheadBytes` (2 KB).
 public struct Profiles: Sendable {
     /// The maximum of additional bytes per user or merchant: its record's entry, and its slots in the index.
     public static let overheadBytes = 400
+
+    /// A device counts as new for this long after its first payment.
+    private static let youngDeviceHours: Float = 24
+    /// The customer's previous amount is ranked only if it is less than a day old.
+    private static let lastAmountMaximumAgeSeconds: Float = 86_400
+    /// Saturday, where Monday is 0.
+    private static let firstWeekdayOfWeekend = 5
+    /// The night lasts from midnight to this hour, in UTC.
+    private static let endOfNightHour = 7
 
     package internal(set) var amounts = AmountDistribution()
     var overflow = Counter(HourOverflow.shape, in: CellStore(number: HourOverflow.number, ownerKind: .user))
@@ -33,12 +48,13 @@ public struct Profiles: Sendable {
         records.read(RecordKey(.merchant, key)) { $0.merchant.map { MerchantProfile($0.value) } }
     }
 
-    /// What the profiles know about a payment before it is folded.
+    /// What the profiles know about a payment before it is applied.
     public func observe(_ event: PaymentEvent) -> Observation {
         observe(event, user: self[user: event.userKey], merchant: self[merchant: event.merchantKey])
     }
 
-    /// Adds the event to the counters, and shows what was known before it, with the user's tokens. Returns its token.
+    /// Adds the event to the counters, and passes what was known before it to `show`, with the user's tokens. Returns
+    /// the event's token.
     public mutating func stage(_ planned: PlannedEvent, _ show: (Observation, TokenSequence) -> Void) -> Token {
         let event = planned.event
         let user = self[user: event.userKey]
@@ -48,7 +64,7 @@ public struct Profiles: Sendable {
         return observation.token
     }
 
-    /// For callers that have already looked up the profiles.
+    /// Observes a payment with profiles that the caller has already looked up.
     public func observe(_ event: PaymentEvent, user: UserProfile?, merchant: MerchantProfile?) -> Observation {
         var observation = observeAsSent(event, user: user, merchant: merchant)
         if event.kind == .payout {
@@ -59,7 +75,10 @@ public struct Profiles: Sendable {
         return observation
     }
 
-    /// Without the adjustments of `Profiles+Payouts`.
+    /// Observes a payment without the adjustments of `Profiles+Payouts`.
+    ///
+    /// If the payment repeats failed attempts, it is observed a second time without them, for the models: see
+    /// `Retries`.
     func observeAsSent(_ event: PaymentEvent, user: UserProfile?, merchant: MerchantProfile?) -> Observation {
         let retries = user?.state.retries(before: event) ?? Retries()
         var (observation, repeatsAtOrigin) = observe(event, user, merchant, retries, withoutRetries: false)
@@ -85,12 +104,13 @@ public struct Profiles: Sendable {
         let euros = Float(event.amountEuros)
         Self.observePayment(event, moment, euros: euros, into: &features)
         var novelty = UserNovelty()
-        var covers = (hour: true, day: true)
+        var coversHour = true
+        var coversDay = true
         if let user {
             novelty = user.state.observe(event, moment, euros: euros, into: &features)
-            covers.day = user.state.remembersAll(after: moment.microseconds - Limits.dayMicroseconds)
+            coversDay = user.state.remembersAll(after: moment.microseconds - Limits.dayMicroseconds)
             if !user.state.remembersAll(after: moment.microseconds - Limits.hourMicroseconds) {
-                covers.hour = user.state.observe(overflow, in: records, event, into: &features)
+                coversHour = user.state.observe(overflow, in: records, event, into: &features)
             }
         } else {
             UserState.observeStranger(event, euros: euros, into: &features)
@@ -104,20 +124,21 @@ public struct Profiles: Sendable {
         retries.observe(into: &features)
         features[.userLinkedFrauds] = user.map { linkedFrauds(of: $0, event) } ?? 0
         observeNorms(token, novelty, into: &features)
-        let last = 0..<86_400 ~= features[.gapSeconds] ? Double(features[.lastAmount]) : nil
-        features[.lastAmountRank] = last.flatMap { amounts.rank(euros: $0) } ?? 1
+        let hasRecentPayment = 0..<Self.lastAmountMaximumAgeSeconds ~= features[.gapSeconds]
+        features[.lastAmountRank] = hasRecentPayment ? amounts.rank(euros: Double(features[.lastAmount])) : 1
         observeAccounts(event, user, into: &features)
         records.observeDetails(of: event, by: payer, into: &features)
         observeConduct(event, payer, user, merchant, into: &features)
         if event.kind != .payment { Self.dropComparisons(of: event, from: &features) }
         var observation = Observation(features: features, token: token)
         observation.stoppedInHour = retries.stoppedInHour
-        (observation.coversHour, observation.coversDay) = covers
+        observation.coversHour = coversHour
+        observation.coversDay = coversDay
         observation.isDueForRecheck = event.kind == .payment && merchant?.state.isDueForRecheck(at: moment) == true
         return (observation, repeatsAtOrigin)
     }
 
-    /// The features that version 0.5 has added for customers and merchants.
+    /// Sets the features for refunds, renewals, the customer's own frauds and cards, and the merchant's newcomers.
     private func observeConduct(
         _ event: PaymentEvent, _ payer: Payer, _ user: UserProfile?, _ merchant: MerchantProfile?,
         into features: inout FeatureVector
@@ -140,6 +161,7 @@ public struct Profiles: Sendable {
         }
     }
 
+    /// The known frauds on the customer's other devices.
     private func linkedFrauds(of user: UserProfile, _ event: PaymentEvent) -> Float {
         user.state.habits.devices.withElements { devices in
             devices.lazy.filter { $0.key != event.deviceKey }.reduce(0) {
@@ -151,14 +173,14 @@ public struct Profiles: Sendable {
     /// A device or a country stays new for a day: a thief's second payment is no less suspicious than the first.
     private func observeNorms(_ token: Token, _ novelty: UserNovelty, into features: inout FeatureVector) {
         let hours = features[.deviceAgeHours]
-        let isYoungDevice = 0..<24 ~= hours && novelty.hasOlderDevice
-        norms.observe(.newUser, novelty.merchant == 0, into: &features)
+        let isYoungDevice = 0..<Self.youngDeviceHours ~= hours && novelty.hasOlderDevice
+        let isYoungCountry = novelty.country == Familiarity.sameAsLast && novelty.hasYoungCountry
+        norms.observe(.newUser, novelty.merchant == Familiarity.unknown, into: &features)
         norms.observe(.newPayee, features[.merchantPayments] == 0, into: &features)
-        norms.observe(.newMerchant, novelty.merchant == 3, into: &features)
+        norms.observe(.newMerchant, novelty.merchant == Familiarity.new, into: &features)
         norms.observe(.quickRepeat, token.isQuick, into: &features)
-        norms.observe(.newDevice, novelty.device == 3 || isYoungDevice, into: &features)
-        norms.observe(
-            .newCountry, novelty.country == 3 || novelty.country == 1 && novelty.hasYoungCountry, into: &features)
+        norms.observe(.newDevice, novelty.device == Familiarity.new || isYoungDevice, into: &features)
+        norms.observe(.newCountry, novelty.country == Familiarity.new || isYoungCountry, into: &features)
     }
 
     /// What is usual for a customer's payments says nothing of a salary or a login.
@@ -167,7 +189,8 @@ public struct Profiles: Sendable {
         if event.currency == .noMoney { unknown += [.amount, .currencyIsNew, .currencyChanged] }
         if event.merchantKey == 0 { unknown += [.merchantIsNew, .merchantPayments, .newPayeeRank, .newMerchantRank] }
         for feature in unknown { features[feature] = FeatureVector.unknown }
-        (features[.amountZ], features[.merchantAmountZ]) = (0, 0)
+        features[.amountZ] = 0
+        features[.merchantAmountZ] = 0
     }
 
     private static let newMerchant = MerchantProfile()
@@ -180,14 +203,14 @@ public struct Profiles: Sendable {
         features[.amount] = euros
         features[.hour] = Float(hour)
         features[.weekday] = Float(weekday)
-        features[.isWeekend] = weekday >= 5 ? 1 : 0
-        features[.isNight] = hour < 7 ? 1 : 0
+        features[.isWeekend] = weekday >= Self.firstWeekdayOfWeekend ? 1 : 0
+        features[.isNight] = hour < Self.endOfNightHour ? 1 : 0
         features[.channel] = Float(event.channel)
     }
 }
 
 extension Profiles {
-    /// All but the records. Equal profiles have equal bytes.
+    /// Encodes everything but the records. Equal profiles have equal bytes.
     public func encode(into writer: inout ByteWriter) {
         writer.writeRetiredMaps(2)
         writer.put(amounts, origins, norms, overflow, counters)

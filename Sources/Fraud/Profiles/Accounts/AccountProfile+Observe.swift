@@ -1,10 +1,10 @@
 import Events
 
 extension AccountProfile {
-    /// A thief may wait a day or two before he takes the money.
+    /// A thief may wait a day or two before taking the money.
     private static let newDeviceHours: Float = 72
 
-    /// The account's features for an event that is not folded yet.
+    /// The account's features for an event that is not applied yet.
     func observe(_ event: PaymentEvent, user: UserProfile?, into features: inout FeatureVector) {
         let moment = Moment(event.occurredAtMicroseconds)
         func count(_ times: [Int64], hours: Float) -> Float {
@@ -35,7 +35,7 @@ extension AccountProfile {
         settledPayouts(at: moment).map(\.euros).reduce(received(at: moment.microseconds).recentEuros, max)
     }
 
-    /// A thief's first payout must not excuse the second.
+    /// The payouts that are at least a day old. A thief's first payout must not excuse the second.
     private func settledPayouts(at moment: Moment) -> ArraySlice<Payout> {
         payouts.prefix { moment.days(since: $0.at) >= 1 }
     }

@@ -1,7 +1,7 @@
 import Basics
 import Events
 
-/// What happens in an account beside its payments: logins, changes, money that arrives, and payouts. From version 0.4 on.
+/// What happens in an account beside its payments: logins, changes, money that arrives, and payouts.
 ///
 /// It is apart from the `UserProfile`, because a salary or a login says nothing about what a customer usually pays, and
 /// because most businesses send only payments. An event is counted with all that is known of it. When an outcome or a
@@ -30,17 +30,18 @@ public struct AccountProfile: Sendable, Equatable {
     /// The first and the last event that names the account.
     public private(set) var firstMicroseconds: Int64
     public private(set) var lastMicroseconds: Int64
-    /// The last used one comes last.
+    /// The most recently used device is the last element.
     private(set) var devices: [Device] = []
-    /// These three have the oldest first.
+    /// These three lists have their oldest element first.
     private(set) var failedLogins: [Int64] = []
     private(set) var changes: [Int64] = []
     private(set) var payouts: [Payout] = []
-    /// A business may send a transfer as the payer's event, as the payee's, or as both. So the two are counted apart, and
-    /// the larger number counts.
+    /// A business may send a transfer as the payer's event, as the payee's, or as both. So the two are counted apart,
+    /// and the larger number counts.
     private var transfers = Receipts()
     private var incoming = Receipts()
-    /// The first alert about money that leaves the account since the latest report of a fraud paid to it; zero for none.
+    /// The first alert about money that leaves the account since the latest report of a fraud paid to it; zero for
+    /// none.
     private var alertedAt: Int64 = 0
 
     init(at time: Int64) {
@@ -48,7 +49,7 @@ public struct AccountProfile: Sendable, Equatable {
         lastMicroseconds = time
     }
 
-    /// Known frauds among the receipts of its last 26 weeks with receipts, cleared or not.
+    /// The known frauds, cleared or not, among the receipts of the account's last 26 weeks with receipts.
     public var receivedFrauds: Int { max(transfers.allFrauds, incoming.allFrauds) }
 
     /// Whether other customers' events have named it as their payee.
@@ -73,7 +74,8 @@ public struct AccountProfile: Sendable, Equatable {
         switch event.kind {
         case .incoming:
             if facts.verdict == .fraud { alertedAt = 0 }
-            return incoming.tally(facts, by: change)
+            incoming.tally(facts, by: change)
+            return
         case .login where facts.course == .declined: Self.tally(time, in: &failedLogins, by: change)
         case .accountChange where facts.course == .wentThrough: Self.tally(time, in: &changes, by: change)
         case .payout where facts.isHabit:
@@ -86,7 +88,7 @@ public struct AccountProfile: Sendable, Equatable {
         }
     }
 
-    /// The same for another customer's transfer to this account.
+    /// Counts another customer's transfer to this account, or takes it out with a `change` of -1.
     mutating func tally(transfer facts: PaymentFacts, by change: Int) {
         extend(to: facts.event.occurredAtMicroseconds)
         if facts.verdict == .fraud { alertedAt = 0 }
@@ -95,9 +97,9 @@ public struct AccountProfile: Sendable, Equatable {
 
     /// Counts an alert about money that leaves the account, or a change of its label.
     ///
-    /// A seller who was paid with a stolen account is no mule. Dismissing an alert clears the account if the analyst could
-    /// see all its frauds there, and only further frauds count afterwards. Any other verdict ends that.
-    mutating func fold(alertAt time: Int64, verdict: Verdict?, isNew: Bool) {
+    /// A seller who was paid with a stolen account is no mule. Dismissing an alert clears the account if the analyst
+    /// could see all its frauds there, and only further frauds count afterwards. Any other verdict ends that.
+    mutating func applyAlert(at time: Int64, verdict: Verdict?, isNew: Bool) {
         if isNew {
             if alertedAt == 0, received(at: time).frauds > 0 { alertedAt = time }
         } else if verdict != .legitimate || alertedAt != 0 && time >= alertedAt {

@@ -2,7 +2,7 @@ import Basics
 import Events
 import RecordStore
 
-/// How events reach the accounts of both their parties, from version 0.4 on.
+/// How events reach the accounts of both their parties.
 extension Profiles {
     public subscript(account key: UInt64) -> AccountProfile? {
         key == 0 ? nil : records.read(RecordKey(.user, key)) { $0.account }
@@ -33,27 +33,31 @@ extension Profiles {
     }
 
     /// - Parameter before: nil for a new event, which has just got its decision.
-    mutating func foldAccounts(from before: PaymentFacts?, to after: PaymentFacts) {
+    mutating func updateAccounts(from before: PaymentFacts?, to after: PaymentFacts) {
         let event = after.event
         if event.kind.isOfAccount {
-            changeAccount(event.userKey, from: before, to: after) { $0.tally($1, by: $2) }
+            changeAccount(event.userKey, from: before, to: after) { account, facts, change in
+                account.tally(facts, by: change)
+            }
         }
         if event.kind.isScored {
-            changeAccount(event.counterpartyKey, from: before, to: after) { $0.tally(transfer: $1, by: $2) }
+            changeAccount(event.counterpartyKey, from: before, to: after) { account, facts, change in
+                account.tally(transfer: facts, by: change)
+            }
         }
-        if event.kind == .login { records.foldLogin(event, from: before?.course, to: after.course) }
+        if event.kind == .login { records.countLogin(event, from: before?.course, to: after.course) }
         if after.ruling.reachesAnalysts, before == nil || before?.verdict != after.verdict {
-            foldAlert(after, isNew: before == nil)
+            applyAlert(after, isNew: before == nil)
         }
     }
 
-    private mutating func foldAlert(_ facts: PaymentFacts, isNew: Bool) {
+    private mutating func applyAlert(_ facts: PaymentFacts, isNew: Bool) {
         let event = facts.event
         let channel = PaymentChannel(rawValue: event.channel)
         let leavesAccount = event.kind == .payout || event.kind == .payment && (channel == .transfer || channel == .atm)
         guard leavesAccount, var account = self[account: event.userKey] else { return }
-        account.fold(alertAt: event.occurredAtMicroseconds, verdict: facts.verdict, isNew: isNew)
-        records.update(RecordKey(.user, event.userKey)) { $0.setAccount(account, in: &$1) }
+        account.applyAlert(at: event.occurredAtMicroseconds, verdict: facts.verdict, isNew: isNew)
+        records.update(RecordKey(.user, event.userKey)) { record, arena in record.setAccount(account, in: &arena) }
     }
 
     private mutating func changeAccount(

@@ -6,13 +6,18 @@ import RecordStore
 ///
 /// A customer who pays 30 euros at a time and passes a salary on to a bank account is no thief. So a payout is measured
 /// against what the customer has received or paid out before, and against the cluster's usual payout. A model gets the
-/// features of a payment that stands out as much. It can therefore judge payouts before it has learned from any.
+/// features of a payment that is equally unusual. It can therefore judge payouts before it has learned from any.
 extension Profiles {
+    /// This record holds the distribution of all payouts' amounts.
     private static let payoutAmountsKey = RecordKey(.value, 0, 1)
+    /// Receipts are kept in whole euros, so a transfer may exceed them by this many euros.
+    private static let receiptRoundingEuros: Float = 1
+    /// This is the usual amount in a cluster that has too few payments for a median.
+    private static let typicalPaymentEuros = 40.0
 
     private var payoutAmounts: AmountDistribution { records.decoded(Self.payoutAmountsKey) ?? AmountDistribution() }
 
-    mutating func foldAmount(ofPayout event: PaymentEvent) {
+    mutating func addAmount(ofPayout event: PaymentEvent) {
         var all = payoutAmounts
         all.add(euros: event.amountEuros)
         records[bytes: Self.payoutAmountsKey] = all.encoded
@@ -46,7 +51,7 @@ extension Profiles {
     ) {
         guard observation.features[.accountDeviceIsNew] != 1,
             let fresh = self[account: event.userKey]?.freshEuros(at: event.occurredAtMicroseconds),
-            fresh + 1 >= observation.features[.amount], fresh > 0
+            fresh + Self.receiptRoundingEuros >= observation.features[.amount], fresh > 0
         else { return }
         let usual = payment(like: event, amongUsual: event.amountEuros, user)
         let seen = observeAsSent(usual, user: user, merchant: merchant)
@@ -56,7 +61,8 @@ extension Profiles {
         observation.token = seen.token
     }
 
-    /// A payment that is to the customer's usual one as the event is to these euros. It is never larger than the event.
+    /// Returns a payment whose ratio to the customer's usual amount is the event's ratio to `euros`. It is never larger
+    /// than the event.
     private func payment(like event: PaymentEvent, amongUsual euros: Double, _ user: UserProfile?) -> PaymentEvent {
         let own = user.flatMap { $0.state.habits.count > 0 ? $0.meanEuros : nil }
         let usual = own ?? amounts.median ?? Self.typicalPaymentEuros
@@ -64,7 +70,4 @@ extension Profiles {
         payment.kind = .payment
         return payment
     }
-
-    /// For a cluster without payments.
-    private static let typicalPaymentEuros = 40.0
 }

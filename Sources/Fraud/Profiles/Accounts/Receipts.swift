@@ -4,12 +4,12 @@ import Events
 /// The money that an account has received, by week. The sums are whole numbers, so a receipt can be taken out exactly.
 struct Receipts: Sendable, Equatable {
     struct Week: Sendable, Equatable {
-        /// Since 1970.
+        /// The weeks are counted from 1970.
         let number: UInt32
         /// These two count every attempt. A fraud that was stopped also shows whom the account serves.
         var count: UInt32 = 0
         var frauds: UInt32 = 0
-        /// What went through and is no known fraud.
+        /// The euros that went through and are no known fraud.
         var euros: UInt32 = 0
         /// The frauds that were known when an analyst cleared the account.
         var clearedFrauds: UInt32 = 0
@@ -17,24 +17,30 @@ struct Receipts: Sendable, Equatable {
 
     struct Total {
         var count: Float = 0
-        /// Without the cleared ones.
+        /// The frauds that no analyst has cleared.
         var frauds: Float = 0
         var recentEuros: Float = 0
 
         var fraudShare: Float { min(frauds / max(count, 1), 1) }
     }
 
-    /// Longer than nearly every chargeback takes.
+    /// Nearly every chargeback comes within this many weeks.
     private static let keptWeeks = 26
-    /// With the present one. They always hold a monthly salary.
+    /// The recent weeks include the present one, and always hold a monthly salary.
     private static let recentWeeks = 6
+    /// For `freshDays` after the latest receipt, the money of the last `freshWeeks` counts as just arrived.
+    private static let freshDays: Int64 = 3
+    private static let freshWeeks = 2
+    /// A larger receipt counts as this many euros, so that it fits into a week's sum.
+    private static let maximumEuros = 1e9
+    private static let weekMicroseconds = 7 * Limits.dayMicroseconds
 
-    /// Oldest first.
+    /// The weeks with receipts, oldest first.
     private(set) var weeks: [Week] = []
 
     private var lastAt: Int64 = 0
 
-    private static func week(of time: Int64) -> Int { Int(time / (7 * Limits.dayMicroseconds)) }
+    private static func week(of time: Int64) -> Int { Int(time / weekMicroseconds) }
 
     func total(at time: Int64) -> Total {
         var total = Total()
@@ -48,10 +54,12 @@ struct Receipts: Sendable, Equatable {
         return total
     }
 
-    /// The euros of the last two weeks, for three days after the latest receipt.
+    /// The euros that have just arrived.
     func freshEuros(at time: Int64) -> Float {
-        guard 0..<3 * Limits.dayMicroseconds ~= time - lastAt else { return 0 }
-        return weeks.filter { Self.week(of: time) - Int($0.number) < 2 }.reduce(0) { $0 + Float($1.euros) }
+        guard 0..<Self.freshDays * Limits.dayMicroseconds ~= time - lastAt else { return 0 }
+        return weeks.filter { Self.week(of: time) - Int($0.number) < Self.freshWeeks }.reduce(0) {
+            $0 + Float($1.euros)
+        }
     }
 
     mutating func tally(_ facts: PaymentFacts, by change: Int) {
@@ -65,7 +73,7 @@ struct Receipts: Sendable, Equatable {
             add(1, to: &weeks[index].frauds)
             weeks[index].clearedFrauds = min(weeks[index].clearedFrauds, weeks[index].frauds)
         } else if facts.course == .wentThrough {
-            add(Int(min(facts.event.amountEuros, 1e9).rounded()), to: &weeks[index].euros)
+            add(Int(min(facts.event.amountEuros, Self.maximumEuros).rounded()), to: &weeks[index].euros)
         }
         if weeks.count > Self.keptWeeks { weeks.removeFirst() }
     }

@@ -11,7 +11,8 @@ import Rules
 /// - In the owner's record, beside its profile and its cells of other counters. This is the usual place.
 /// - In a record of its group, once the owner has many cells. The owner's record then has only a marker, so a busy key
 ///   makes no record large.
-/// - Among the inherited cells. The upgrade to version 0.4 has left them without owners. A group moves to its owner when it next changes.
+/// - Among the inherited cells. Stored records may hold cells whose owner is not known, filed by their group. Such a
+///   group moves to its owner when it next changes.
 ///
 /// A cell stops counting when the `horizon` passes its tick. A later change of its record, or a sweep, then removes it.
 /// So no value depends on when that happens.
@@ -19,23 +20,29 @@ struct CellStore: Sendable {
     private typealias Cells = Arena.List<StoredCell>
 
     private static let maximumCellsInOwner = 96
-    /// Only a busy key's inherited events make a longer record. Searching it for each of them would take quadratic time.
+    /// Only a busy key's inherited events make a longer record. Searching it for each of them would take quadratic
+    /// time.
     private static let maximumCellsSearched = 1_024
-    /// The group of the marker. Its tick is the latest of the cells for which it stands.
+    /// The group of the marker. The marker's tick is the latest of the cells that it replaces.
     private static let markerGroup: UInt64 = 0
+    /// These bits of a group select the record of its inherited cells.
+    private static let inheritedRecordMask: UInt64 = 0xFFFF
+    /// In these bits, a customer's groups equal the customer's key.
+    private static let customerMask: UInt64 = 0xFFFF_FFFF
 
-    /// No other counter has ever had it.
+    /// Identifies the counter's cells in the records. A number is never used for a second counter.
     let number: UInt32
     let ownerKind: RecordKey.Kind
-    /// Includes the expired cells that are not removed yet.
+    /// The number of cells, including the expired ones that are not removed yet.
     var count: Int64 = 0
+    /// A cell whose tick is below this has expired.
     var horizon: Int32 = 0
-    /// Bounds of all cells that it has ever had.
+    /// The earliest tick and the latest slot of all cells that the counter has ever had.
     private(set) var firstTick = Int32.max
     private(set) var lastSlot: Int64 = 0
     /// Whether it has ever had a cell in the largest slot, which marks a split: see `Counter+Events`.
     private(set) var hasSplitGroups = false
-    /// The latest tick of an inherited cell.
+    /// The latest tick of an inherited cell, or -1 if there has never been one.
     private var inheritedTick: Int32 = -1
 
     init(number: UInt32, ownerKind: RecordKey.Kind) {
@@ -49,7 +56,7 @@ struct CellStore: Sendable {
 
     /// A customer's groups end with the same bits as the customer's key.
     static func key(ofInherited group: UInt64, counter: UInt32) -> RecordKey {
-        RecordKey(.inheritedCells, group & 0xFFFF, UInt64(counter))
+        RecordKey(.inheritedCells, group & inheritedRecordMask, UInt64(counter))
     }
 
     private func key(ofInherited group: UInt64) -> RecordKey { Self.key(ofInherited: group, counter: number) }
@@ -62,7 +69,7 @@ struct CellStore: Sendable {
 
     // MARK: Reading
 
-    /// The group's cells within these slots, oldest first.
+    /// Passes the group's cells within these slots to `body`, oldest first.
     @inline(__always)
     func forEach(
         of group: UInt64, _ owner: UInt64, in slots: ClosedRange<Int64>, _ records: borrowing Records,
@@ -75,7 +82,7 @@ struct CellStore: Sendable {
         }
     }
 
-    /// Shows the cells if this record is the group's place. Otherwise it returns the next record to look into.
+    /// Passes the cells to `body` if this record holds the group. Otherwise it returns the next record to search.
     @inline(__always)
     private func forEach(
         of group: UInt64, in slots: ClosedRange<Int64>, among cells: Cells, of key: RecordKey, _ body: (Cell) -> Void
@@ -108,7 +115,7 @@ struct CellStore: Sendable {
 
     private mutating func put(_ blank: Cell, _ owner: UInt64, _ records: inout Records, _ change: (inout Cell) -> Void)
     {
-        noteBounds(of: blank)
+        extendBounds(of: blank)
         var isSpread = false
         let leaving = records.update(RecordKey(ownerKind, owner)) { record, arena -> [StoredCell]? in
             if let marker = marker(in: record.cells) {
@@ -119,10 +126,16 @@ struct CellStore: Sendable {
             put(blank, into: &record.cells, &arena, change)
             return record.cells.count > Self.maximumCellsInOwner ? replaceByMarkerIfMany(&record.cells) : nil
         }
-        if isSpread { records.update(key(ofGroup: blank.group, owner)) { put(blank, into: &$0.cells, &$1, change) } }
+        if isSpread {
+            records.update(key(ofGroup: blank.group, owner)) { record, arena in
+                put(blank, into: &record.cells, &arena, change)
+            }
+        }
         guard let leaving else { return }
         for cell in leaving.lazy.map(\.cell) {
-            records.update(key(ofGroup: cell.group, owner)) { put(cell, into: &$0.cells, &$1) { $0 = cell } }
+            records.update(key(ofGroup: cell.group, owner)) { record, arena in
+                put(cell, into: &record.cells, &arena) { $0 = cell }
+            }
         }
     }
 
@@ -163,7 +176,7 @@ struct CellStore: Sendable {
         return leaving
     }
 
-    private mutating func noteBounds(of cell: Cell) {
+    private mutating func extendBounds(of cell: Cell) {
         firstTick = min(firstTick, cell.tick)
         if cell.slot < .max { lastSlot = max(lastSlot, cell.slot) } else { hasSplitGroups = true }
     }
@@ -172,16 +185,17 @@ struct CellStore: Sendable {
 
     mutating func eraseInherited(ofUser user: UInt64, _ records: inout Records) {
         guard ownerKind == .user, inheritedTick >= 0 else { return }
-        _ = removeInherited(like: user, mask: 0xFFFF_FFFF, &records)
+        _ = removeInherited(like: user, mask: Self.customerMask, &records)
         records.noteErasure(of: key(ofInherited: user))
     }
 
-    /// Removes those whose groups agree with this one in the bits of the mask, and returns the ones that still count.
+    /// Removes the inherited cells whose groups equal this one in the bits of the mask. Returns those that have not
+    /// expired.
     private mutating func removeInherited(like group: UInt64, mask: UInt64, _ records: inout Records) -> [Cell] {
-        func isMeant(_ stored: StoredCell) -> Bool { (stored.cell.group ^ group) & mask == 0 }
-        let found = records.read(key(ofInherited: group)) { $0.cells.filter(isMeant) }
+        func matches(_ stored: StoredCell) -> Bool { (stored.cell.group ^ group) & mask == 0 }
+        let found = records.read(key(ofInherited: group)) { $0.cells.filter(matches) }
         if !found.isEmpty {
-            records.update(key(ofInherited: group)) { record, _ in record.cells.removeAll(where: isMeant) }
+            records.update(key(ofInherited: group)) { record, _ in record.cells.removeAll(where: matches) }
         }
         count -= Int64(found.count)
         return found.filter { !hasExpired($0) }.map(\.cell)
@@ -208,7 +222,7 @@ extension CellStore: ByteCodable {
 }
 
 extension CounterDefinition {
-    /// The kind of the records that have its cells.
+    /// The kind of the records that hold the counter's cells.
     var ownerKind: RecordKey.Kind {
         if shape.isByUser { return .user }
         guard parts.keys.count == 1 else { return .value }

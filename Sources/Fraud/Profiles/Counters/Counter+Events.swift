@@ -9,7 +9,10 @@ import Rules
 extension Counter {
     typealias Total = (count: Int, sum: Double)
 
+    /// A group with more cells than this is split.
     private static let maximumEventCells = 128
+    /// A split divides a group's time into 2^6 = 64 parts.
+    private static let splitBits = 6
     /// A group that is split has a cell in this slot.
     private static let splitSlot = Int64.max
 
@@ -20,7 +23,7 @@ extension Counter {
         let bits: Int
 
         /// The bits of a time that lie within one child.
-        var childMask: Int64 { 1 << (bits - 6) - 1 }
+        var childMask: Int64 { 1 << (bits - Counter.splitBits) - 1 }
     }
 
     private func root(of key: CellKey, period: Int64) -> Node {
@@ -28,13 +31,14 @@ extension Counter {
     }
 
     private func child(of node: Node, startingAt start: Int64) -> Node {
-        Node(owner: node.owner, group: shape.key(node.group, with: UInt64(start)), bits: node.bits - 6)
+        Node(owner: node.owner, group: shape.key(node.group, with: UInt64(start)), bits: node.bits - Self.splitBits)
     }
 
     private func isSplit(_ node: Node, _ records: borrowing Records) -> Bool {
         guard store.hasSplitGroups else { return false }
         var isSplit = false
-        forEachCell(inGroup: node.group, node.owner, in: Self.splitSlot...Self.splitSlot, records) { _ in isSplit = true
+        forEachCell(inGroup: node.group, node.owner, in: Self.splitSlot...Self.splitSlot, records) { _ in
+            isSplit = true
         }
         return isSplit
     }
@@ -48,14 +52,15 @@ extension Counter {
     // MARK: Adding
 
     mutating func addEvent(
-        _ key: CellKey, at time: Int64, count: Int32, sum: Double, isNews: Bool, _ records: inout Records
+        _ key: CellKey, at time: Int64, count: Int32, sum: Double, isLive: Bool, _ records: inout Records
     ) {
         let event = Cell(
-            group: 0, slot: time, count: count, tick: tick(ofSlot: time, isNews: isNews), content: sum.bitPattern)
+            group: 0, slot: time, count: count, tick: tick(ofSlot: time, isLive: isLive), content: sum.bitPattern)
         _ = add(event, to: root(of: key, period: time >> periodBits), &records)
     }
 
-    /// Returns by how much the node's total has changed. An event that is taken back before it has come changes nothing.
+    /// Returns by how much the node's total has changed. An event that is taken back before it has come changes
+    /// nothing.
     private mutating func add(_ event: Cell, to node: Node, _ records: inout Records) -> Total {
         func blank(at slot: Int64) -> Cell { Cell(group: node.group, slot: slot, tick: event.tick) }
         var cellCount = 0
@@ -64,7 +69,7 @@ extension Counter {
             cellCount += 1
             isSplit = cell.slot == Self.splitSlot
         }
-        var change: Total = (0, 0)
+        var change: Total = (count: 0, sum: 0)
         if isSplit {
             let start = event.slot & ~node.childMask
             change = add(event, to: child(of: node, startingAt: start), &records)
@@ -74,7 +79,8 @@ extension Counter {
             update(blank(at: event.slot), node.owner, &records) { cell in
                 let before = cell.total
                 cell.add(event.count, sum: event.number)
-                change = (cell.total.count - before.count, cell.total.sum - before.sum)
+                change.count = cell.total.count - before.count
+                change.sum = cell.total.sum - before.sum
             }
             if cellCount > Self.maximumEventCells { split(node, &records) }
         }
@@ -95,7 +101,7 @@ extension Counter {
     // MARK: Reading
 
     func totalOfEvents(of key: CellKey, in times: ClosedRange<Int64>, _ records: borrowing Records) -> Total {
-        var total: Total = (0, 0)
+        var total: Total = (count: 0, sum: 0)
         for period in periods(of: times) { addUp(root(of: key, period: period), in: times, records, to: &total) }
         return total
     }
@@ -103,7 +109,8 @@ extension Counter {
     private func addUp(_ node: Node, in times: ClosedRange<Int64>, _ records: borrowing Records, to total: inout Total)
     {
         guard isSplit(node, records) else {
-            return forEachCell(inGroup: node.group, node.owner, in: times, records) { $0.addUp(to: &total) }
+            forEachCell(inGroup: node.group, node.owner, in: times, records) { $0.addUp(to: &total) }
+            return
         }
         for cell in cells(of: node, in: times.lowerBound & ~node.childMask...times.upperBound, records) {
             if times ~= cell.slot, times ~= cell.slot | node.childMask {

@@ -13,7 +13,7 @@ public struct Contribution: Sendable, Equatable {
     /// The bits of a number, or the hash of a distinct value.
     var value: UInt64 = 0
     var effect = Effect.counts
-    /// See `CellStore`. Only entries that need the conversion lack it.
+    /// The key of the record that holds the cells: see `CellStore`. Stored entries that need the conversion lack it.
     var owner: UInt64?
 
     var cellKey: CellKey { CellKey(owner: owner ?? key, key: key) }
@@ -27,23 +27,28 @@ struct CellKey {
 
 /// The cells of one counter, and when it forgets them. `Counter+Measures` has the sums. The cells are in a `CellStore`.
 ///
-/// It reads no clock. Its time is that of the latest event, so a backtest forgets what the cluster forgot.
+/// It reads no clock. Its time is that of the latest event, so a backtest forgets what the cluster forgot. That time is
+/// kept in ticks, and never goes back.
 public struct Counter: Sendable {
-    /// A window is so many slots and the one in which it ends.
+    /// A window consists of this many slots and the one in which it ends.
     static let slotsOfWindow: Int64 = 60
     private static let ticksOfDay: Int32 = 256
     private static let tickMicroseconds = Limits.dayMicroseconds / Int64(ticksOfDay)
+    /// Unless a counter has a cell for each event, a group has 2^9 = 512 slots.
+    private static let usualPeriodBits = 9
 
     public let shape: CounterShape
     let slotMicroseconds: Int64
-    /// A window that ends in a slot begins so many slots earlier.
+    /// A window that ends in a slot begins this many slots earlier.
     let reach: Int64
-    /// A group has 2^this slots: so many that most windows are within one, and so few that its page stays small.
+    /// A group has 2^`periodBits` slots. That is enough for most windows to lie within one group, and keeps a group
+    /// small.
     let periodBits: Int
     var store: CellStore
     private var marks = Marks()
 
     private struct Marks: Sendable {
+        /// The tick of the latest event.
         var tick: Int32 = 0
         var missingThrough: Int64 = -1
         var evicted: UInt64 = 0
@@ -55,10 +60,11 @@ public struct Counter: Sendable {
         slotMicroseconds =
             shape.hasCellPerEvent ? 1 : (shape.windowMicroseconds + Self.slotsOfWindow - 1) / Self.slotsOfWindow
         reach = shape.hasCellPerEvent ? shape.windowMicroseconds : Self.slotsOfWindow
-        periodBits = shape.hasCellPerEvent ? 64 - reach.leadingZeroBitCount : 9
+        periodBits = shape.hasCellPerEvent ? Int64.bitWidth - reach.leadingZeroBitCount : Self.usualPeriodBits
     }
 
-    /// It had no room for events that are still within its window, and now would have.
+    /// Whether evicted cells are still missing from the window. A stored counter may have such a gap, and is then
+    /// filled again.
     var needsRefill: Bool {
         marks.evicted > 0
             && Self.tick(at: marks.missingThrough + (reach + 1) * slotMicroseconds) >= marks.tick
@@ -91,7 +97,7 @@ public struct Counter: Sendable {
         (slots.lowerBound &>> periodBits)...(slots.upperBound &>> periodBits)
     }
 
-    /// Oldest first.
+    /// Passes the key's cells within these slots to `body`, oldest first.
     @inline(__always)
     func forEachCell(
         of key: CellKey, in slots: ClosedRange<Int64>, _ records: borrowing Records, _ body: (Cell) -> Void
@@ -109,23 +115,23 @@ public struct Counter: Sendable {
         store.forEach(of: group, owner, in: slots, records, body)
     }
 
-    /// - Parameter isNews: false for stored history, which ages from its own time on. A late event ages from now on, so
+    /// - Parameter isLive: false for stored history, which ages from its own time on. A late event ages from now on, so
     ///   that it meets the other late ones.
-    func tick(ofSlot slot: Int64, isNews: Bool) -> Int32 {
-        max(Self.tick(at: (slot + 1) * slotMicroseconds), isNews ? marks.tick : 0)
+    func tick(ofSlot slot: Int64, isLive: Bool) -> Int32 {
+        max(Self.tick(at: (slot + 1) * slotMicroseconds), isLive ? marks.tick : 0)
     }
 
     mutating func update(
-        _ key: CellKey, at slot: Int64, isNews: Bool, _ records: inout Records, _ change: (inout Cell) -> Void
+        _ key: CellKey, at slot: Int64, isLive: Bool, _ records: inout Records, _ change: (inout Cell) -> Void
     ) {
         let group = group(key.key, period: slot &>> periodBits)
-        update(Cell(group: group, slot: slot, tick: tick(ofSlot: slot, isNews: isNews)), key.owner, &records, change)
+        update(Cell(group: group, slot: slot, tick: tick(ofSlot: slot, isLive: isLive)), key.owner, &records, change)
     }
 
     /// - Parameter blank: the cell's group and slot, and the least tick that it gets.
     mutating func update(_ blank: Cell, _ owner: UInt64, _ records: inout Records, _ change: (inout Cell) -> Void) {
         store.update(blank, owner, &records, change)
-        if blank.tick < store.horizon { noteExpiry() }
+        if blank.tick < store.horizon { updateMissingThrough() }
     }
 
     // MARK: Forgetting
@@ -134,23 +140,23 @@ public struct Counter: Sendable {
 
     func isBehind(_ time: Int64) -> Bool { Self.tick(at: time) > marks.tick }
 
-    /// An event of this time has come.
+    /// Moves the counter's clock to the time of an event, so that the cells before its window and grace expire.
     mutating func advance(to time: Int64) {
         guard isBehind(time) else { return }
         let now = Self.tick(at: time)
         let oldest = now - Self.tick(at: shape.windowMicroseconds + CounterShape.graceMicroseconds) - 1
         marks.tick = now
         store.horizon = max(oldest, 0)
-        noteExpiry()
+        updateMissingThrough()
     }
 
-    /// No cell that has expired is later than the horizon, or than the last cell.
-    private mutating func noteExpiry() {
+    /// Records which events may be missing because their cells have expired. No such cell is later than the horizon, or
+    /// than the last cell.
+    private mutating func updateMissingThrough() {
         guard store.firstTick < store.horizon else { return }
         let lastSlot = min(store.lastSlot, Int64(store.horizon) * Self.tickMicroseconds / slotMicroseconds - 1)
         marks.missingThrough = max(marks.missingThrough, (lastSlot + 1) * slotMicroseconds - 1)
     }
-
 }
 
 // MARK: - Bytes
@@ -179,7 +185,7 @@ extension Counter: ByteCodable {
 
 extension Contribution: ByteCodable {
     public static let minimumByteCount = 25
-    /// In the byte of the effect. The owner follows.
+    /// If this bit is set in the byte of the effect, the owner follows.
     private static let hasOwner: UInt8 = 128
 
     public func encode(into writer: inout ByteWriter) {

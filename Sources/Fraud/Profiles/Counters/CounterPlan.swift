@@ -4,8 +4,8 @@ import Rules
 
 /// Finds what an event adds to each of many counters.
 ///
-/// Forty counters typically have ten keys and twenty filters between them. The plan lists each of these terms once, and an
-/// event evaluates each once, to `EventTerms`. So it costs one hash for each key.
+/// Forty counters typically have ten keys and twenty filters between them. The plan lists each of these terms once, and
+/// an event evaluates each once, to `EventTerms`. So it costs one hash for each key.
 struct CounterPlan: Sendable {
     /// One counter, with the indexes of its terms. It holds no reference, so a loop over steps counts none.
     struct Step: Sendable {
@@ -18,7 +18,10 @@ struct CounterPlan: Sendable {
         let scale: Double
     }
 
-    /// One for each definition.
+    /// An event has about this many keys. The number only reserves capacity.
+    private static let usualKeysPerEvent = 12
+
+    /// There is one step for each definition, in the same order.
     private(set) var steps: [Step] = []
     private var terms: [CounterTerm] = []
     /// The terms whose results may change with the decision.
@@ -44,7 +47,9 @@ struct CounterPlan: Sendable {
             steps.append(step)
         }
         let plainKeys = zip(definitions, steps).flatMap { definition, step in
-            zip(definition.parts.keys, [step.firstKey, step.secondKey]).filter { !$0.0.isComputed }.compactMap(\.1)
+            zip(definition.parts.keys, [step.firstKey, step.secondKey]).compactMap { key, term in
+                key.isComputed ? nil : term
+            }
         }
         let independent = Set(termIndexes { !$0.reads.contains(.decision) } + plainKeys)
         decisionTerms = terms.indices.filter { !independent.contains($0) }
@@ -75,13 +80,13 @@ struct CounterPlan: Sendable {
         PlannedEvent(event: event, terms: steps.isEmpty ? .none : evaluate(RuleContext(event)))
     }
 
-    /// Whether an event has the same `EventTerms` in both.
+    /// Whether an event has the same `EventTerms` in both plans.
     func hasSameTerms(as other: CounterPlan) -> Bool { terms.elementsEqual(other.terms, by: ===) }
 
     /// The records that the events read or change: those of their profiles, and those of their counters.
     func keys(of events: [PlannedEvent]) -> [RecordKey] {
         var keys: [RecordKey] = []
-        keys.reserveCapacity(12 * events.count)
+        keys.reserveCapacity(Self.usualKeysPerEvent * events.count)
         for position in events.indices {
             Profiles.addKeys(of: events[position].event, to: &keys)
             for step in otherKeys {
@@ -120,10 +125,10 @@ struct EventTerms: Sendable {
     fileprivate let timeMicroseconds: Int64
     fileprivate let results: [UInt64?]
 
-    /// For an event that no counter reads.
+    /// The terms of an event that no counter reads.
     static let none = EventTerms(timeMicroseconds: 0, results: [])
 
-    /// Nil if the event lacks it.
+    /// Returns nil if the event lacks the counter's key.
     @inline(__always)
     func key(_ step: CounterPlan.Step) -> CellKey? {
         guard let first = results[step.firstKey] else { return nil }
@@ -133,7 +138,7 @@ struct EventTerms: Sendable {
         return CellKey(owner: step.shape.isByUser ? first : pair, key: pair)
     }
 
-    /// Nil if the event adds nothing.
+    /// Returns nil if the event adds nothing to the counter.
     @inline(__always)
     func contribution(_ step: CounterPlan.Step) -> Contribution? {
         var effect = Contribution.Effect.counts

@@ -1,10 +1,10 @@
 package import Rules
 
 extension Counters {
-    /// For a training's replay, which can't count a window again as a node does when a list changes.
+    /// Follows a change of the lists in a training's replay, which can't count a window again as a node does.
     ///
-    /// Each event counts by the list as it was at the event's time. A counter that takes events back begins again instead,
-    /// because it would take back what it has never added.
+    /// Each event counts by the list as it was at the event's time. A counter that takes events back begins again
+    /// instead, because it would take back what it has never added.
     ///
     /// - Parameter today: only its rates and its version count.
     package mutating func follow(_ lists: ValueLists, today: ValueLists) {

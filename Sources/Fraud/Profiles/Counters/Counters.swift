@@ -10,7 +10,7 @@ public struct Counters: Sendable {
     public struct Entry: Sendable {
         public let identity: UInt64
         public internal(set) var counter: Counter
-        /// Nil unless it still lacks stored history.
+        /// This is nil unless the counter still lacks stored history.
         public internal(set) var filling: Filling?
 
         /// Events up to this time may be missing; negative if none is.
@@ -29,10 +29,10 @@ public struct Counters: Sendable {
         }
     }
 
-    /// One for each entry.
+    /// There is one definition for each entry, in the same order.
     public private(set) var definitions: [CounterDefinition] = []
     public internal(set) var entries: [Entry] = []
-    /// An event's counts then depend on the decision about the one before it.
+    /// Whether any counter reads the decision. An event's counts then depend on the decision about the event before it.
     public private(set) var readDecisions = false
 
     /// The `CellStore.number` of the next new counter.
@@ -54,7 +54,7 @@ public struct Counters: Sendable {
         run(bound, kept)
     }
 
-    /// The one that runs already, or a new one.
+    /// Returns the running entry with this definition, or else a new one.
     mutating func entry(for definition: CounterDefinition, among running: [Entry], filling: Filling?) -> Entry {
         if let kept = running.first(where: { $0.identity == definition.identity && !$0.counter.needsRefill }) {
             return kept
@@ -67,9 +67,11 @@ public struct Counters: Sendable {
         plannedNumbers.popLast() ?? exchange(&nextNumber, with: nextNumber + 1)
     }
 
-    /// Has the counters of a replay end with the numbers that they have in a cluster, so that it can take over records.
+    /// Gives the counters of a replay the numbers that they have in a cluster, so that the cluster can take over the
+    /// replay's records.
     ///
-    /// The numbers differ if the cluster has begun with other computations, and so has had other counters.
+    /// The numbers differ if the cluster has had counters that the replay does not have.
+    ///
     /// - Parameter unplanned: what the same changes of the rules lead to without a plan.
     package mutating func planNumbers(toReach cluster: Counters, insteadOf unplanned: Counters) {
         var wanted: [UInt32: UInt32] = [:]
@@ -83,9 +85,11 @@ public struct Counters: Sendable {
         nextNumber = cluster.nextNumber
     }
 
+    /// Makes these the running counters. The two arrays must correspond element by element.
     mutating func run(_ definitions: [CounterDefinition], _ entries: [Entry]) {
         self.entries = entries
-        // Every change of the ledger comes here. With a new plan, the events that were planned ahead would be planned again.
+        // Every change of the ledger comes here. With a new plan, the events that were planned ahead would be planned
+        // again.
         guard !definitions.elementsEqual(self.definitions, by: ===) else { return }
         self.definitions = definitions
         plan = CounterPlan(definitions)
@@ -104,8 +108,8 @@ public struct Counters: Sendable {
     }
 
     /// What a counter with a single key holds for the window that ends at this time.
-    func value(at place: Int, of key: UInt64, at time: Int64, in records: borrowing Records) -> Double {
-        entries[place].counter.value(of: CellKey(owner: key, key: key), at: time, in: records)
+    func value(at index: Int, of key: UInt64, at time: Int64, in records: borrowing Records) -> Double {
+        entries[index].counter.value(of: CellKey(owner: key, key: key), at: time, in: records)
     }
 
     mutating func count(undecided planned: PlannedEvent, in records: inout Records) -> Counts {
@@ -116,20 +120,20 @@ public struct Counters: Sendable {
         if counterparty.key != 0 { counts.ofCounterparty = counts.values }
         let time = planned.event.occurredAtMicroseconds
         let terms = planned.terms
-        forEachCounter { place, entry, step in
+        forEachCounter { index, entry, step in
             entry.counter.advance(to: time)
             let hasCounterparty = counterparty.key != 0 && step.shape.isByUser
             if hasCounterparty {
-                counts.ofCounterparty[place] = entry.counter.value(of: counterparty, at: time, in: records) / step.scale
+                counts.ofCounterparty[index] = entry.counter.value(of: counterparty, at: time, in: records) / step.scale
             }
             guard let key = terms.key(step) else {
-                if hasCounterparty, !entry.isExact(at: time) { counts.inexact.append(place) }
+                if hasCounterparty, !entry.isExact(at: time) { counts.inexact.append(index) }
                 return
             }
             let own = step.reads.contains(.decision) ? nil : terms.contribution(step)
             if let own, step.includesPresent { entry.counter.add(own, to: &records) }
-            counts.values[place] = entry.counter.value(of: key, at: time, in: records) / step.scale
-            if !entry.isExact(at: time) { counts.inexact.append(place) }
+            counts.values[index] = entry.counter.value(of: key, at: time, in: records) / step.scale
+            if !entry.isExact(at: time) { counts.inexact.append(index) }
             if let own, !step.includesPresent { entry.counter.add(own, to: &records) }
         }
         return counts
@@ -164,9 +168,12 @@ public struct Counters: Sendable {
 
     @inline(__always)
     private mutating func forEachCounter(_ body: (Int, inout Entry, CounterPlan.Step) -> Void) {
-        for (place, step) in plan.steps.enumerated() { body(place, &entries[place], step) }
+        for (index, step) in plan.steps.enumerated() { body(index, &entries[index], step) }
     }
 
+    /// In each counter that reads the later fact, takes back what the event added before it and adds what it adds now.
+    ///
+    /// - Parameter fact: is empty if every counter may be affected.
     private mutating func replace(
         _ old: RuleContext, by new: RuleContext, after fact: CounterDefinition.LaterFacts, _ records: inout Records
     ) {

@@ -3,9 +3,13 @@ public import Events
 import RecordStore
 import Rules
 
-/// How far a new counter has been filled with the payments that were stored before it. The newest come first.
+/// How far a new counter has been filled with the payments that were stored before it.
+///
+/// A new counter counts new events at once, but lacks the earlier ones of its window. It gets them in steps, the newest
+/// payments first. Each `FillStep` names the `Filling` from which it starts, and only counters at exactly that point
+/// apply it. So a step that is applied twice counts once.
 public struct Filling: Sendable, Equatable {
-    /// A place in the order of the payments' times and ids.
+    /// A position in the order of the payments' times and ids.
     public struct Place: Sendable, Equatable {
         public let occurredAtMicroseconds: Int64
         public let id: UInt128
@@ -13,13 +17,14 @@ public struct Filling: Sendable, Equatable {
         public static let top = Place(occurredAtMicroseconds: PaymentEvent.occurredAtRange.upperBound, id: .max)
 
         public init(occurredAtMicroseconds: Int64, id: UInt128) {
-            (self.occurredAtMicroseconds, self.id) = (occurredAtMicroseconds, id)
+            self.occurredAtMicroseconds = occurredAtMicroseconds
+            self.id = id
         }
     }
 
-    /// That of the change of the registry which brought the counter.
+    /// The revision of the change of the registry that added the counter.
     public let revision: UInt64
-    /// The payments from here on are counted.
+    /// The payments from this position on are counted.
     public fileprivate(set) var reached = Place.top
     /// The time at which the first step ended. The counter needs its window and its grace before that.
     fileprivate var startMicroseconds: Int64?
@@ -27,20 +32,22 @@ public struct Filling: Sendable, Equatable {
     public init(revision: UInt64) { self.revision = revision }
 }
 
-/// The stored payments of a stretch of time, for all counters that stand at its upper end.
+/// The stored payments of a range of time, for all counters that are filled down to its upper end.
 public struct FillStep: Sendable, Equatable {
     public let from: Filling
-    /// The oldest payment of the stretch; nil if it goes to the beginning of the history.
+    /// The oldest payment of the range; nil if the range goes back to the beginning of the history.
     public let through: Filling.Place?
 
-    public init(from: Filling, through: Filling.Place?) { (self.from, self.through) = (from, through) }
+    public init(from: Filling, through: Filling.Place?) {
+        self.from = from
+        self.through = through
+    }
 }
 
-/// What a step brings one counter.
+/// What a step adds to one counter.
 public struct FillPart: Sendable, Equatable {
     let identity: UInt64
     public let contributions: [Contribution]
-
 }
 
 /// A stored event with all that was known of it when a counter began.
@@ -52,7 +59,7 @@ public struct SettledEvent: Sendable {
     }
 }
 
-/// The counters that wait for the same stretch of the history.
+/// The counters that wait for the same range of the history.
 public struct FillOrder: Sendable {
     public let filling: Filling
     fileprivate let definitions: [CounterDefinition]
@@ -74,38 +81,41 @@ public struct FillOrder: Sendable {
 }
 
 extension Counters {
-    /// Nil if no counter lacks stored history.
+    /// The next counters to fill, or nil if no counter lacks stored history.
     public var nextFill: FillOrder? { entries.lazy.compactMap(\.filling).first.map(order) }
 
     public func order(at filling: Filling) -> FillOrder {
-        FillOrder(
-            filling: filling, definitions: zip(entries, definitions).filter { $0.0.filling == filling }.map(\.1))
+        let waiting = zip(entries, definitions).compactMap { entry, definition in
+            entry.filling == filling ? definition : nil
+        }
+        return FillOrder(filling: filling, definitions: waiting)
     }
 
-    /// Leaves out counters that stand elsewhere, so a step counts once.
+    /// Skips the counters that are not at the start of the step, so that a step counts once.
     mutating func fill(_ step: FillStep, with parts: [FillPart], in records: inout Records) {
         for part in parts {
-            guard let place = entries.firstIndex(where: { $0.identity == part.identity && $0.filling == step.from })
+            guard let index = entries.firstIndex(where: { $0.identity == part.identity && $0.filling == step.from })
             else { continue }
-            let kind = definitions[place].ownerKind
+            let kind = definitions[index].ownerKind
             records.prefetch(part.contributions.map { RecordKey(kind, $0.cellKey.owner) })
-            for event in part.contributions { entries[place].counter.add(event, isNews: false, to: &records) }
-            entries[place].advance(through: step.through)
+            for event in part.contributions { entries[index].counter.add(event, isLive: false, to: &records) }
+            entries[index].advance(through: step.through)
         }
     }
 }
 
 extension Counters.Entry {
-    fileprivate mutating func advance(through place: Filling.Place?) {
-        guard var next = filling.take(), let place else { return }
-        let time = place.occurredAtMicroseconds
+    fileprivate mutating func advance(through oldest: Filling.Place?) {
+        guard var next = filling.take(), let oldest else { return }
+        let time = oldest.occurredAtMicroseconds
         let start = next.startMicroseconds ?? time
         let needed = start - counter.shape.windowMicroseconds - CounterShape.graceMicroseconds
-        // A counter that is full would drop older events at once.
+        // The filling ends once it reaches events that the counter does not need, or that would expire at once.
         if time < max(needed, counter.missingThroughMicroseconds) {
             counter.missingThroughMicroseconds = max(counter.missingThroughMicroseconds, time)
         } else {
-            (next.reached, next.startMicroseconds) = (place, start)
+            next.reached = oldest
+            next.startMicroseconds = start
             filling = next
         }
     }
@@ -117,7 +127,8 @@ extension Filling.Place: ByteCodable {
     public func encode(into writer: inout ByteWriter) { writer.put(occurredAtMicroseconds, id) }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
-        (occurredAtMicroseconds, id) = try (reader.readTime(), reader.next())
+        occurredAtMicroseconds = try reader.readTime()
+        id = try reader.next()
     }
 }
 
@@ -125,7 +136,8 @@ extension Filling: ByteCodable {
     public func encode(into writer: inout ByteWriter) { writer.put(revision, reached, startMicroseconds) }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
-        (revision, reached) = try (reader.next(), reader.next())
+        revision = try reader.next()
+        reached = try reader.next()
         startMicroseconds = try Bool(from: &reader) ? reader.readTime() : nil
     }
 }
@@ -134,7 +146,8 @@ extension FillStep: ByteCodable {
     public func encode(into writer: inout ByteWriter) { writer.put(from, through) }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
-        (from, through) = try (reader.next(), reader.readOptional())
+        from = try reader.next()
+        through = try reader.readOptional()
     }
 }
 
@@ -142,6 +155,7 @@ extension FillPart: ByteCodable {
     public func encode(into writer: inout ByteWriter) { writer.put(identity, contributions) }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
-        (identity, contributions) = try (reader.next(), reader.next())
+        identity = try reader.next()
+        contributions = try reader.next()
     }
 }

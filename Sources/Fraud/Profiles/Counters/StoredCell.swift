@@ -9,13 +9,13 @@ struct Cell: BitwiseCopyable, Sendable, Equatable {
     var count: Int32 = 0
     /// The tick of the counter's clock from which on the cell ages.
     var tick: Int32 = 0
-    /// The counter's measure says what this is.
+    /// The meaning depends on the counter's measure: see `Counter+Measures`.
     var content: UInt64 = 0
 
     var isEmpty: Bool { count == 0 && content == 0 }
 }
 
-/// A cell in a `StateRecord`, which has those of several counters.
+/// A cell in a `StateRecord`, which holds the cells of several counters.
 struct StoredCell: BitwiseCopyable, Sendable {
     var cell: Cell
     /// `CellStore.number` of its counter.
@@ -48,12 +48,14 @@ extension Arena.List<StoredCell> {
     func positions(of counter: UInt32) -> Range<Int> { position(of: counter)..<position(of: counter + 1) }
 }
 
-/// A count, and for each cell: flags, its counter and group unless they are those of the cell before, its slot, count and
-/// tick, and its content unless that is zero.
+/// The cells are encoded as a count, and for each cell: flags, its counter and group unless they are those of the cell
+/// before, its slot, count and tick, and its content unless that is zero.
 extension StoredCell {
     private static let beginsGroup: UInt8 = 1
     private static let hasContent: UInt8 = 2
 
+    /// The smallest cell has its flags, one byte each for slot and count, and its tick.
+    private static let minimumByteCount = 7
     static let maximumByteCount = 42
 
     static func encode(_ cells: Arena.List<StoredCell>, into writer: inout ProfileWriter) {
@@ -74,11 +76,11 @@ extension StoredCell {
         }
     }
 
-    /// - Parameter spare: the list gets room for so many more.
+    /// - Parameter spare: the number of further cells for which the list gets room.
     static func decode(
         from reader: inout ByteReader, spare: Int, in arena: inout Arena
     ) throws(MalformedBytes) -> Arena.List<StoredCell> {
-        let count = try reader.readCount(elementsOfAtLeast: 7)
+        let count = try reader.readCount(elementsOfAtLeast: minimumByteCount)
         var cells = Arena.List<StoredCell>(capacity: count + spare, in: &arena)
         var counter: UInt32 = 0
         var group: UInt64 = 0

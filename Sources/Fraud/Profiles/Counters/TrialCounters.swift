@@ -3,10 +3,11 @@ public import Rules
 
 /// Arranges the counters of a replay that tries other rules.
 ///
-/// The trial's counters count from the first payment, with today's lists and rates. The cluster's own counters began later,
-/// were filled step by step, and began again with each change of what they read. They run beside the trial's, and where
-/// both have a counter, the trial reads the cluster's. So unchanged rules see exactly what they saw at the time. Once the
-/// two are the same, only one is kept. The models of the time keep their counters, whatever the trial declares.
+/// The trial's counters count from the first payment, with today's lists and rates. The cluster's own counters began
+/// later, were filled step by step, and began again with each change of what they read. They run beside the trial's,
+/// and where both have a counter, the trial reads the cluster's. So unchanged rules see exactly what they saw at the
+/// time. Once the two are the same, only one is kept. The models of the time keep their counters, whatever the trial
+/// declares.
 public struct TrialCounters: Sendable {
     private let trial: RuleProgram
     /// Where the counters of the trial, and those of the rules of the time, are among all that run.
@@ -19,9 +20,9 @@ public struct TrialCounters: Sendable {
         trialIndexes = Array(trial.counters.indices)
     }
 
-    /// Takes the place of `Counters.adopt`.
+    /// A replay with a trial calls this instead of `Counters.adopt`.
     ///
-    /// - Parameter inputs: those of the models in use. `rules` must be extended by them.
+    /// - Parameter inputs: the inputs of the models in use. `rules` must be extended by them.
     public mutating func follow(
         _ rules: RuleProgram, inputs: [OwnInput], lists: ValueLists, filling: Filling?, in counters: inout Counters
     ) {

@@ -2,8 +2,9 @@ public import Events
 
 /// Events that the counters which read `decision` can count only after they are judged.
 ///
-/// Judging several events at once costs less. So they wait until the next event could notice: it has one of their keys in
-/// such a counter, or it moves that counter's clock. The cells are then the same as on a node that counts one by one.
+/// Judging several events at once costs less. So they wait until the next event could notice: it has one of their keys
+/// in such a counter, or it moves that counter's clock. The cells are then the same as on a node that counts one by
+/// one.
 public struct UndecidedEvents: Sendable {
     private var events: [PlannedEvent] = []
     private var owners: [UInt64] = []
@@ -23,7 +24,7 @@ public struct UndecidedEvents: Sendable {
         return event.counterpartyKey != 0 && owners.contains(event.counterpartyKey)
     }
 
-    /// To be called after `Profiles.count(undecided:)`.
+    /// Call this after `Profiles.count(undecided:)`.
     public mutating func append(_ planned: PlannedEvent, in counters: borrowing Counters) {
         guard counters.readDecisions else { return }
         events.append(planned)

@@ -2,14 +2,13 @@ public import Basics
 import Events
 import RecordStore
 
-/// Statistics of a merchant's payments and their labels, folded in log order.
+/// Statistics of a merchant's payments and their labels, applied in log order.
 ///
 /// Labels arrive late, out of order, and never for all payments, and an unlabelled payment is not necessarily genuine.
 /// So the profile does not depend on the present time. Labels count on the day of their payment, and the windows of the
 /// fraud shares end with the merchant's latest labelled payment, which may be long ago
-/// (`Feature.merchantLabelAgeDays`). A share is frauds among the payments of those days that went through.
-/// If every payment is labelled
-/// after a week, it is the share of a week ago. If only frauds are labelled, it is a lower bound.
+/// (`Feature.merchantLabelAgeDays`). A share is frauds among the payments of those days that went through. If every
+/// payment is labelled after a week, it is the share of a week ago. If only frauds are labelled, it is a lower bound.
 ///
 /// A run consists of the latest frauds, by payment time, without a known genuine payment in between. A run also ends
 /// after a pause of `runPauseDays`, because some clusters never label a payment as genuine.
@@ -35,7 +34,7 @@ public struct MerchantProfile: Sendable {
         _modify { yield &box.value }
     }
 
-    /// Payments so far.
+    /// The payments that went through.
     public var count: Int64 { state.count }
     /// The earliest and the latest time of a payment; 0 without payments.
     public var firstOccurredAtMicroseconds: Int64 { state.firstAt }
@@ -68,27 +67,31 @@ extension MerchantProfile: Equatable {
 }
 
 extension MerchantProfile: ByteCodable {
-    /// Fixed numbers first, then the labelled payments with their count. Equal profiles give equal bytes.
+    /// Writes the fixed numbers first, then the labelled payments with their count. Equal profiles give equal bytes.
     public func encode(into writer: inout ByteWriter) {
         ProfileWriter.append(to: &writer, atMost: Self.byteCount) { state.encode(into: &$0) }
     }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) { self.init(try MerchantState(from: &reader)) }
 
-    /// Bytes of an empty profile.
-    public static let minimumByteCount = 53 + MerchantDays.byteCount
+    /// An empty profile has this many bytes beside its days.
+    private static let fixedByteCount = 53
+    /// The capacity that is reserved to encode a profile.
+    private static let usualByteCount = 1280
+    /// The bytes of an empty profile.
+    public static let minimumByteCount = fixedByteCount + MerchantDays.byteCount
 
     var encoded: [UInt8] {
-        var writer = ByteWriter(reservingCapacity: 1280)
+        var writer = ByteWriter(reservingCapacity: Self.usualByteCount)
         encode(into: &writer)
         return writer.bytes
     }
 }
 
 extension MerchantState {
-    /// The highest bit of the number of labels says that the additions of version 0.4 follow them.
+    /// If this bit is set in the number of labels, the `Additions` follow the labels. Stored profiles may lack them.
     private static let hasAdditions: UInt8 = 128
-    /// In the place of the count, which is never negative. The newcomers follow.
+    /// If the profile begins with this marker instead of its count, which is never negative, the newcomers come first.
     private static let hasNewcomers: Int64 = -1
 
     func encode(into writer: inout ProfileWriter) {
@@ -110,7 +113,7 @@ extension MerchantState {
         guard let additions else { return }
         writer.write(additions.attempts)
         writer.write(additions.allLabelsThrough)
-        for slot in 0..<64 {
+        for slot in 0..<Int(MerchantDays.length) {
             writer.write(days.declined[slot])
             writer.write(days.stopped[slot])
         }
@@ -143,7 +146,7 @@ extension MerchantState {
         }
         guard labels & Self.hasAdditions != 0 else { return }
         additions = try Additions(attempts: reader.readPayments(), allLabelsThrough: reader.readTime())
-        for slot in 0..<64 {
+        for slot in 0..<Int(MerchantDays.length) {
             days.declined[slot] = try reader.read()
             days.stopped[slot] = try reader.read()
         }
@@ -151,11 +154,12 @@ extension MerchantState {
 }
 
 extension MerchantDays {
-    static let byteCount = 4 + 64 * 8
+    /// The latest day takes 4 bytes, and each day's count, high payments and frauds take 8.
+    static let byteCount = 4 + Int(length) * 8
 
     func encode(into writer: inout ProfileWriter) {
         writer.write(latest)
-        for slot in 0..<64 {
+        for slot in 0..<Int(Self.length) {
             writer.write(counts[slot])
             writer.write(highs[slot])
             writer.write(frauds[slot])
@@ -165,7 +169,7 @@ extension MerchantDays {
     init(from reader: inout ByteReader) throws(MalformedBytes) {
         self.init()
         latest = try reader.readDay()
-        for slot in 0..<64 {
+        for slot in 0..<Int(Self.length) {
             counts[slot] = try reader.read()
             highs[slot] = try reader.read()
             frauds[slot] = try reader.read()

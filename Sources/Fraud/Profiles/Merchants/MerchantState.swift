@@ -2,17 +2,18 @@ import Events
 
 /// The content of a `MerchantProfile`. It has a fixed size.
 struct MerchantState: BitwiseCopyable, Sendable {
-    /// What version 0.4 keeps beside the days.
+    /// What a profile needs beside the days to follow the courses of its payments.
     struct Additions: BitwiseCopyable, Sendable {
         /// The attempts that the usual amount comes from.
         var attempts: Int64
-        /// Earlier versions counted every label, whatever became of its payment. This is the latest such payment.
+        /// In a stored profile without additions every label counts, whatever became of its payment. This is the time
+        /// of the latest payment with such a label.
         let allLabelsThrough: Int64
     }
 
     /// The payments that went through.
     var count: Int64 = 0
-    /// Nil until version 0.4 changes the profile.
+    /// This is nil in a new profile, and may be nil in a stored one. The next attempt, outcome or label sets it.
     var additions: Additions?
     var firstAt: Int64 = 0
     var lastAt: Int64 = 0
@@ -24,26 +25,30 @@ struct MerchantState: BitwiseCopyable, Sendable {
     var hourCount: UInt32 = 0
     var previousHourCount: UInt32 = 0
     var days = MerchantDays()
-    /// Nil until version 0.5 counts a payment.
+    /// This is nil until the profile counts a payment that its customer has initiated. Stored profiles may lack it.
     var newcomers: Newcomers?
-    /// By payment time, oldest first.
+    /// The labelled payments, sorted by payment time, oldest first.
     var labelled = BoundedList<64, MerchantLabel>(filler: MerchantLabel(rawValue: 0))
 }
 
 /// A labelled payment's time, its verdict, and whether the user's own behaviour explains the fraud. The raw values sort
 /// by time.
 struct MerchantLabel: BitwiseCopyable, Sendable {
+    private static let fraudBit: UInt64 = 1
+    private static let explainedBit: UInt64 = 2
+    private static let timeShift: UInt64 = 2
+
     let rawValue: UInt64
 
     init(rawValue: UInt64) { self.rawValue = rawValue }
 
     init(at: Int64, isFraud: Bool, isExplained: Bool) {
-        rawValue = UInt64(at) << 2 | (isExplained ? 2 : 0) | (isFraud ? 1 : 0)
+        rawValue = UInt64(at) << Self.timeShift | (isExplained ? Self.explainedBit : 0) | (isFraud ? Self.fraudBit : 0)
     }
 
-    var at: Int64 { Int64(rawValue >> 2) }
-    var isFraud: Bool { rawValue & 1 != 0 }
-    var isExplained: Bool { rawValue & 2 != 0 }
+    var at: Int64 { Int64(rawValue >> Self.timeShift) }
+    var isFraud: Bool { rawValue & Self.fraudBit != 0 }
+    var isExplained: Bool { rawValue & Self.explainedBit != 0 }
 }
 
 /// Payments and labels by day of payment, for the 64 days up to the latest payment.
@@ -53,7 +58,7 @@ struct MerchantDays: DayRing, BitwiseCopyable, Sendable {
     var counts = InlineArray<64, UInt32>(repeating: 0)
     var highs = InlineArray<64, UInt16>(repeating: 0)
     var frauds = InlineArray<64, UInt16>(repeating: 0)
-    /// The attempts that did not go through, from version 0.4 on. Waiting ones count as stopped.
+    /// The attempts that did not go through. Waiting ones count as stopped.
     var declined = InlineArray<64, UInt32>(repeating: 0)
     var stopped = InlineArray<64, UInt32>(repeating: 0)
 
@@ -95,7 +100,7 @@ struct MerchantDays: DayRing, BitwiseCopyable, Sendable {
     }
 
     /// Payments in the 1, 7 and 30 days up to `moment`, as in `UserDays.windows`.
-    func windows(at moment: Moment) -> InlineArray<3, Total> {
+    func windows(at moment: Moment) -> (day: Total, week: Total, month: Total) {
         let day = moment.day
         let part = 1 - moment.dayFraction
         let today = total(day, day)
@@ -103,37 +108,37 @@ struct MerchantDays: DayRing, BitwiseCopyable, Sendable {
         let week = today + second + total(day - 6, day - 2)
         let eighth = total(day - 7, day - 7)
         let month = week + eighth + total(day - 29, day - 8)
-        return [
-            today + second.scaled(part), week + eighth.scaled(part),
-            month + total(day - 30, day - 30).scaled(part),
-        ]
+        return (
+            day: today + second.scaled(part), week: week + eighth.scaled(part),
+            month: month + total(day - 30, day - 30).scaled(part)
+        )
     }
 
     /// The payments that went through in the 1, 7, 28 and 30 days up to `last`, inclusive.
-    func labelled(until last: Int32, today: Int32) -> InlineArray<4, Total> {
+    func labelled(until last: Int32, today: Int32) -> (day: Total, week: Total, fourWeeks: Total, month: Total) {
         func paid(_ first: Int32, _ last: Int32) -> Total {
             var paid = total(first, last)
             paid.count -= Float(sum(of: declined, first, last) + sum(of: stopped, first, min(last, today - 1)))
             return paid
         }
-        let one = paid(last, last)
-        let week = one + paid(last - 6, last - 1)
-        let four = week + paid(last - 27, last - 7)
-        return [one, week, four, four + paid(last - 29, last - 28)]
+        let day = paid(last, last)
+        let week = day + paid(last - 6, last - 1)
+        let fourWeeks = week + paid(last - 27, last - 7)
+        return (day: day, week: week, fourWeeks: fourWeeks, month: fourWeeks + paid(last - 29, last - 28))
     }
 
     @inline(__always)
     func sum(of ring: borrowing InlineArray<64, UInt32>, _ first: Int32, _ last: Int32) -> Int64 {
         withUnsafeBytes(of: ring) { bytes in
             let counts = bytes.assumingMemoryBound(to: UInt32.self)
-            let days = stride(from: max(first, latest - 63), through: min(last, latest), by: 1)
+            let days = stride(from: max(first, latest - (Self.length - 1)), through: min(last, latest), by: 1)
             return days.reduce(0) { $0 + Int64(counts[Self.slot(of: $1)]) }
         }
     }
 
     /// The sum of the stored days from `first` to `last`.
     private func total(_ first: Int32, _ last: Int32) -> Total {
-        var day = max(first, latest - 63)
+        var day = max(first, latest - (Self.length - 1))
         let end = min(last, latest)
         var count: UInt64 = 0
         var high: UInt32 = 0
@@ -160,51 +165,62 @@ extension MerchantDays.Total {
 }
 
 extension MerchantState {
+    /// In the estimates of the usual amount, each new payment has at least the weight 1 / `memory`.
     private static let memory: Int64 = 200
+    /// The deviation of log2(euros) after a merchant's first payment.
+    private static let initialDeviation = 1.0
+    /// A merchant with one price has no deviation. These lower bounds let its estimates still move, and keep a
+    /// payment's distance from the usual amount moderate.
+    private static let minimumDeviationToLearn = 0.5
+    private static let minimumDeviationToCompare = 0.25
 
     /// `lastAt` leaves out the checks of cards, which have no amount, and labels.
     var lastUseMicroseconds: Int64 { max(lastAt, Int64(days.latest) * Limits.dayMicroseconds, labelled.last?.at ?? 0) }
 
-    /// Forgets times after `last`, which version 0.1 let in.
+    /// Forgets times after `last`. Stored payments may be dated far in the future, and would hide all later ones.
     mutating func forget(after last: Int64) {
         guard lastAt > last || labelled.last?.at ?? 0 > last else { return }
-        (hour, hourCount, previousHourCount) = (0, 0, 0)
+        hour = 0
+        hourCount = 0
+        previousHourCount = 0
         lastAt = min(lastAt, last)
         firstAt = min(firstAt, last)
         days.end(with: Moment(last).day)
         labelled.removeLast { $0.at > last }
     }
 
-    /// Counts a payment for the pace. `isHigh`: the amount is high for its user.
-    mutating func foldAttempt(_ event: PaymentEvent, isHigh: Bool) {
+    /// Counts a payment by hour and by day.
+    ///
+    /// - Parameter isHigh: the amount is high for its user.
+    mutating func countPace(_ event: PaymentEvent, isHigh: Bool) {
         forget(after: event.endOfTime)
         let moment = Moment(event.occurredAtMicroseconds)
-        foldHour(moment.hour, arrival: event.hourOfArrival ?? moment.hour)
+        countHour(moment.hour, arrival: event.hourOfArrival ?? moment.hour)
         days.add(day: moment.day, isHigh: isHigh)
     }
 
     /// - Parameter earlier: how many payments it has learned from before.
-    mutating func learn(_ event: PaymentEvent, itsAmount: Bool, after earlier: Int64) {
-        if itsAmount { foldAmount(event.amountEuros, after: earlier) }
+    mutating func learn(_ event: PaymentEvent, includingAmount: Bool, after earlier: Int64) {
+        if includingAmount { addAmount(event.amountEuros, after: earlier) }
         firstAt = earlier == 0 ? event.occurredAtMicroseconds : min(firstAt, event.occurredAtMicroseconds)
         lastAt = max(lastAt, event.occurredAtMicroseconds)
     }
 
-    private mutating func foldAmount(_ euros: Double, after count: Int64) {
-        let log = Mathematics.log2(max(euros, 0.01))
+    private mutating func addAmount(_ euros: Double, after count: Int64) {
+        let log = Mathematics.log2(max(euros, Habits.minimumEuros))
         guard count > 0 else {
             meanLog = log
-            deviationLog = 1
+            deviationLog = Self.initialDeviation
             return
         }
         let weight = 1 / Double(min(count + 1, Self.memory))
-        let reach = 3 * max(deviationLog, 0.5)
+        let reach = Habits.maximumDeviations * max(deviationLog, Self.minimumDeviationToLearn)
         let distance = min(max(log - meanLog, -reach), reach)
         meanLog += distance * weight
         deviationLog += (distance.magnitude - deviationLog) * weight
     }
 
-    private mutating func foldHour(_ hour: Int32, arrival: Int32) {
+    private mutating func countHour(_ hour: Int32, arrival: Int32) {
         // One hour is remembered: a payment whose clock is ahead must not hide those of others until then.
         let hour = min(hour, arrival)
         if hour > self.hour {
@@ -219,7 +235,7 @@ extension MerchantState {
     }
 
     /// Applies a label after removing the effect of the payment's previous one.
-    mutating func foldLabel(of payment: PaymentEvent, from previous: Verdict?, to verdict: Verdict?, isExplained: Bool)
+    mutating func applyLabel(of payment: PaymentEvent, from previous: Verdict?, to verdict: Verdict?, isExplained: Bool)
     {
         forget(after: payment.endOfTime)
         let at = payment.occurredAtMicroseconds
@@ -242,26 +258,27 @@ extension MerchantState {
 }
 
 extension MerchantState {
-    /// The merchant's features for a payment that is not folded yet.
+    /// The merchant's features for a payment that is not applied yet.
     func observe(_ moment: Moment, euros: Float, into features: inout FeatureVector) {
         let undecided = isEstablished ? days.sum(of: days.stopped, moment.day, days.latest) : 0
         features[.merchantPayments] = Float(count + undecided)
         features[.merchantAgeDays] = count > 0 ? max(moment.days(since: firstAt), 0) : FeatureVector.unknown
         features[.merchantCount1h] = paymentsWithinHour(moment) + 1
         let windows = days.windows(at: moment)
-        features[.merchantCount1d] = windows[0].count + 1
-        features[.merchantCount7d] = windows[1].count + 1
-        features[.merchantCount30d] = windows[2].count + 1
-        features[.merchantHighShare1d] = UserState.share(windows[0].high, windows[0].count)
-        features[.merchantHighShare7d] = UserState.share(windows[1].high, windows[1].count)
+        features[.merchantCount1d] = windows.day.count + 1
+        features[.merchantCount7d] = windows.week.count + 1
+        features[.merchantCount30d] = windows.month.count + 1
+        features[.merchantHighShare1d] = UserState.share(windows.day.high, windows.day.count)
+        features[.merchantHighShare7d] = UserState.share(windows.week.high, windows.week.count)
         if count > 0 {
-            let log = Mathematics.log2(max(euros, 0.01))
-            features[.merchantAmountZ] = UserState.z(log, mean: meanLog, deviation: max(deviationLog, 0.25))
+            let log = Mathematics.log2(max(euros, UserState.minimumEuros))
+            let deviation = max(deviationLog, Self.minimumDeviationToCompare)
+            features[.merchantAmountZ] = UserState.z(log, mean: meanLog, deviation: deviation)
         }
         observeLabels(moment, into: &features)
     }
 
-    /// The current hour, and a part of the previous one.
+    /// The payments of the current hour, and a part of those of the previous one.
     private func paymentsWithinHour(_ moment: Moment) -> Float {
         if moment.hour == hour { return Float(hourCount) + (1 - moment.hourFraction) * Float(previousHourCount) }
         if moment.hour == hour + 1 { return (1 - moment.hourFraction) * Float(hourCount) }
@@ -277,10 +294,10 @@ extension MerchantState {
             return
         }
         let windows = days.labelled(until: Moment(latest.at).day, today: isEstablished ? moment.day : .max)
-        features[.merchantFraudShare1d] = UserState.share(windows[0].fraud, windows[0].count)
-        features[.merchantFraudShare7d] = UserState.share(windows[1].fraud, windows[1].count)
-        features[.merchantFraudShare30d] = UserState.share(windows[3].fraud, windows[3].count)
-        features[.merchantFrauds28d] = windows[2].fraud
+        features[.merchantFraudShare1d] = UserState.share(windows.day.fraud, windows.day.count)
+        features[.merchantFraudShare7d] = UserState.share(windows.week.fraud, windows.week.count)
+        features[.merchantFraudShare30d] = UserState.share(windows.month.fraud, windows.month.count)
+        features[.merchantFrauds28d] = windows.fourWeeks.fraud
         features[.merchantLabelAgeDays] = max(moment.days(since: latest.at), 0)
         let run = run
         features[.runLength] = Float(run.length)
@@ -291,7 +308,7 @@ extension MerchantState {
             run.genuineMicroseconds.map { max(moment.days(since: $0), 0) } ?? FeatureVector.unknown
     }
 
-    /// Fast for most merchants, because it stops at the latest known genuine payment.
+    /// The search is short for most merchants, because it stops at the latest known genuine payment.
     var run: MerchantProfile.Run {
         var run = MerchantProfile.Run()
         var isOver = false

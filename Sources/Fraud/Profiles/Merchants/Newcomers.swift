@@ -2,26 +2,42 @@ import Basics
 import Events
 import RecordStore
 
-/// A merchant's first-time customers, from version 0.5 on.
+/// A merchant's first-time customers.
 ///
-/// A card test through proxies has nothing in common but its merchant. There it shows as a surge of newcomers of whom most
-/// are declined. A sale has the surge without the declines. In an outage returning customers are declined too, and
-/// people try the same card again. Small and other amounts are counted apart, so that honest newcomers don't suffer from a
-/// test with small ones.
+/// A card test through proxies has nothing in common but its merchant. There it shows as a surge of newcomers of whom
+/// most are declined. A sale has the surge without the declines. In an outage returning customers are declined too, and
+/// people try the same card again. Small and other amounts are counted apart, so that honest newcomers don't suffer
+/// from a test with small ones.
 ///
-/// Few declines prove nothing, because a business may not report them. So a crowd with small amounts, which is what a test
-/// looks like, shows that it is honest by its authorised payments.
+/// Few declines prove nothing, because a business may not report them. So a crowd with small amounts, which is what a
+/// test looks like, shows that it is honest by its authorised payments.
 ///
 /// All counts are whole numbers in fixed periods, so a decline has the same effect whenever it is reported.
 struct Newcomers: BitwiseCopyable, Sendable {
+    /// An amount of at most this many euros is small.
     private static let smallEuros = 10.0
-    /// Less is a test even if the cards work.
+    /// A crowd that pays less than these euros is a test even if the cards work.
     private static let cheapOffers = 2...smallEuros
     private static let hoursOfWeek: Int32 = 168
-    /// The share of declines begins as if so many attempts had gone through.
+    /// The share of declines begins as if this many attempts had gone through.
     private static let presumedSuccesses: Float = 4
     /// A blocked attempt gets no outcome. If it did not count, a wrong block would never end.
     private static let weightOfStopped: Float = 0.05
+    /// The same for returning customers, so that a single decline is no outage.
+    private static let presumedRegularSuccesses: Float = 2
+    /// A merchant is attacked if this share of its newcomers is declined, and they surge by this factor.
+    private static let attackDeclineShare: Float = 0.3
+    private static let attackSurge: Float = 3
+    /// It is an outage, and no attack, if this share of the returning customers is declined.
+    private static let outageDeclineShare: Float = 0.45
+    /// It is also an outage if the retries with the same card reach this share of the newcomers, and this number.
+    private static let outageRetryShare: Float = 0.2
+    private static let outageMinimumRetries: Float = 2
+    /// A young merchant counts as a day old, so that an attack does not become usual at once.
+    private static let minimumKnownHours: Int32 = 24
+    /// The indexes of `hours` and `weeks`.
+    private static let smallBand = 0
+    private static let otherBand = 1
 
     /// Whether an attempt repeats the order before it.
     enum Repetition {
@@ -63,14 +79,16 @@ struct Newcomers: BitwiseCopyable, Sendable {
         }
     }
 
-    /// Index 0 is for small amounts.
+    /// These two have a tally for each band of amounts.
     private var hours = InlineArray<2, Tally>(repeating: Tally())
     private var weeks = InlineArray<2, Tally>(repeating: Tally())
     private var regulars = Tally()
     /// The first hour that was counted.
     private var firstHour = Int32.max
 
-    private static func band(of event: borrowing PaymentEvent) -> Int { event.amountEuros <= smallEuros ? 0 : 1 }
+    private static func band(of event: borrowing PaymentEvent) -> Int {
+        event.amountEuros <= smallEuros ? smallBand : otherBand
+    }
 
     mutating func addAttempt(_ event: borrowing PaymentEvent, _ visit: Visit, _ repetition: Repetition) {
         let hour = Moment(event.timeUpToArrival).hour
@@ -86,16 +104,17 @@ struct Newcomers: BitwiseCopyable, Sendable {
 
     mutating func addDecline(_ event: borrowing PaymentEvent, _ visit: Visit) { add(.declines, event, visit) }
 
-    /// Only first payments for cheap offers do, so that most outcomes leave their merchant's profile alone.
+    /// Only first payments for cheap offers count, so that most outcomes leave their merchant's profile alone.
     static func countsAsAuthorised(_ event: borrowing PaymentEvent, _ visit: Visit) -> Bool {
         event.outcome == .authorised && cheapOffers.contains(event.amountEuros) && visit.acquaintance == .first
     }
 
     mutating func addAuthorised(_ event: borrowing PaymentEvent) {
-        hours[0].add(.authorised, in: Moment(event.timeUpToArrival).hour)
+        hours[Self.smallBand].add(.authorised, in: Moment(event.timeUpToArrival).hour)
     }
 
-    /// Only while `isAttacked`: otherwise each payment of a shop would wait for the decision about the one before.
+    /// Call this only while `isAttacked`. Otherwise each payment of a shop would wait for the decision about the one
+    /// before.
     mutating func addStopped(_ event: borrowing PaymentEvent, _ visit: Visit) { add(.stopped, event, visit) }
 
     private mutating func add(_ count: Tally.Count, _ event: borrowing PaymentEvent, _ visit: Visit) {
@@ -109,10 +128,10 @@ struct Newcomers: BitwiseCopyable, Sendable {
 
     func isAttacked(at event: borrowing PaymentEvent) -> Bool {
         let state = state(at: event, own: 0)
-        return state.declineShare >= 0.3 && state.surge >= 3
+        return state.declineShare >= Self.attackDeclineShare && state.surge >= Self.attackSurge
     }
 
-    /// The features of a newcomer's payment that is not folded yet.
+    /// The features of a newcomer's payment that is not applied yet.
     func observe(_ event: borrowing PaymentEvent, into features: inout FeatureVector) {
         let state = state(at: event, own: 1)
         features[.merchantNewcomers] = state.customers
@@ -126,7 +145,7 @@ struct Newcomers: BitwiseCopyable, Sendable {
     }
 
     private func authorisedShare(at moment: Moment) -> Float {
-        let hour = hours[0].moved(to: moment.hour)
+        let hour = hours[Self.smallBand].moved(to: moment.hour)
         let part = 1 - moment.hourFraction
         let authorised = hour.sum(.authorised, part: part)
         return authorised / (authorised + hour.sum(.declines, part: part) + 1)
@@ -135,10 +154,11 @@ struct Newcomers: BitwiseCopyable, Sendable {
     private func regularDeclineShare(at moment: Moment) -> Float {
         let hour = regulars.moved(to: moment.hour)
         let part = 1 - moment.hourFraction
-        // One decline is no outage.
-        return min(hour.sum(.declines, part: part) / (hour.sum(.attempts, part: part) + 2), 1)
+        return min(
+            hour.sum(.declines, part: part) / (hour.sum(.attempts, part: part) + Self.presumedRegularSuccesses), 1)
     }
 
+    /// - Parameter own: 1 if the event is not counted yet, and otherwise 0.
     private func state(at event: borrowing PaymentEvent, own: Float) -> (
         customers: Float, surge: Float, declineShare: Float
     ) {
@@ -146,15 +166,14 @@ struct Newcomers: BitwiseCopyable, Sendable {
         let part = 1 - moment.hourFraction
         let hour = hours[Self.band(of: event)].moved(to: moment.hour)
         let week = weeks[Self.band(of: event)].moved(to: moment.hour / Self.hoursOfWeek)
-        // A young merchant counts as a day old, so that an attack does not become usual at once.
-        let knownHours = max(moment.hour - max(firstHour, (week.period - 1) * Self.hoursOfWeek), 24)
+        let knownHours = max(moment.hour - max(firstHour, (week.period - 1) * Self.hoursOfWeek), Self.minimumKnownHours)
         let usual = max(week.sum(.customers) - hour.sum(.customers), 0) / Float(knownHours)
         let customers = hour.sum(.customers, part: part) + own
         let answered = hour.sum(.attempts, part: part) - (1 - Self.weightOfStopped) * hour.sum(.stopped, part: part)
         let declineShare = min(hour.sum(.declines, part: part) / (max(answered, 0) + Self.presumedSuccesses), 1)
         let isOutage =
-            regularDeclineShare(at: moment) >= 0.45
-            || hour.sum(.retries, part: part) >= max(0.2 * customers, 2)
+            regularDeclineShare(at: moment) >= Self.outageDeclineShare
+            || hour.sum(.retries, part: part) >= max(Self.outageRetryShare * customers, Self.outageMinimumRetries)
         return (customers, customers / (1 + usual), isOutage ? 0 : declineShare)
     }
 }
@@ -163,7 +182,9 @@ struct Newcomers: BitwiseCopyable, Sendable {
 extension Newcomers {
     func encode(into writer: inout ProfileWriter) {
         writer.write(firstHour)
-        for tally in [hours[0], hours[1], weeks[0], weeks[1], regulars] {
+        for tally in [
+            hours[Self.smallBand], hours[Self.otherBand], weeks[Self.smallBand], weeks[Self.otherBand], regulars,
+        ] {
             writer.writeVarint(UInt64(tally.period))
             guard tally.period > 0 else { continue }
             for index in tally.latest.indices {
@@ -184,8 +205,8 @@ extension Newcomers {
             return tally
         }
         firstHour = try reader.read()
-        for band in 0..<2 { hours[band] = try tally() }
-        for band in 0..<2 { weeks[band] = try tally() }
+        for band in Self.smallBand...Self.otherBand { hours[band] = try tally() }
+        for band in Self.smallBand...Self.otherBand { weeks[band] = try tally() }
         regulars = try tally()
     }
 }

@@ -2,14 +2,14 @@ import Basics
 import Events
 import RecordStore
 
-/// The declined attempts of a device, IP address or network, from version 0.4 on.
+/// The declined attempts of a device, IP address or network.
 ///
 /// A guest has no profile, so only the origin can show that an attempt is a retry. It remembers its latest order: the
 /// attempts in a row with the same customer, merchant and amount.
 struct OriginDeclines: BitwiseCopyable, Sendable, Equatable {
     static let byteCount = 18
-    /// More attempts are no honest retries.
-    private static let mostRetries: UInt8 = 8
+    /// From this many attempts of one order on, they no longer count as honest retries.
+    private static let maximumRetries: UInt8 = 8
 
     private(set) var orderSince: Int64 = 0
     private var order: UInt32 = 0
@@ -30,7 +30,7 @@ struct OriginDeclines: BitwiseCopyable, Sendable, Equatable {
 
     /// The declined attempts that the event repeats.
     func retries(before event: borrowing PaymentEvent) -> UInt32 {
-        guard orderDeclines == orderAttempts, orderAttempts < Self.mostRetries, isOfOrder(event) else { return 0 }
+        guard orderDeclines == orderAttempts, orderAttempts < Self.maximumRetries, isOfOrder(event) else { return 0 }
         return UInt32(orderDeclines)
     }
 
@@ -49,8 +49,10 @@ struct OriginDeclines: BitwiseCopyable, Sendable, Equatable {
         if isOfOrder(event), orderDeclines < orderAttempts { orderDeclines += 1 }
     }
 
+    /// Forgets the latest order. Its declines stay in `count`.
     mutating func forgetOrder() { self = OriginDeclines(count: count) }
 
+    /// Forgets the latest order, and takes its declines out of `count`.
     mutating func removeOrder() { self = OriginDeclines(count: count - min(count, UInt32(orderDeclines))) }
 
     init(count: UInt32 = 0) { self.count = count }

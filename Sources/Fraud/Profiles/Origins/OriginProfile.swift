@@ -7,25 +7,36 @@ import RecordStore
 /// `Payer` says who is a stranger. A mobile carrier's address has many customers and few strangers.
 package struct OriginProfile: BitwiseCopyable, Sendable {
     static let maximumUsers = Limits.usersOfOrigin
-    /// So long after the latest fraud none counts: addresses and devices change hands.
+    /// This long after the latest fraud, no fraud counts any more, because addresses and devices change hands.
     private static let fraudMemory = 90 * Limits.dayMicroseconds
+    /// A crowd counts as cleared for this many days. By then it has become usual.
+    private static let clearedCrowdDays: Int32 = 7
+    private static let microsecondsPerHour: Float = 3.6e9
+    private static let hoursPerDay: Float = 24
+    private static let hoursPerWeek: Float = 168
 
     /// Attempts with weights that fade to 1/e in an hour, a day or a week.
     struct Pace: BitwiseCopyable, Sendable {
+        /// A weight that fades to 1/e has been halved this many times.
+        private static let log2OfE: Float = 1.442_695
+        /// Smaller numbers become zero, because arithmetic with tiny numbers is slow.
+        private static let negligible: Float = 1e-9
+
         var all: Float = 0
         var strangers: Float = 0
         var strangersOfDay: Float = 0
         var strangersOfWeek: Float = 0
 
         func faded(by microseconds: Int64) -> Pace {
-            let halvings = Float(microseconds.magnitude) * (-1.442_695 / 3.6e9)
-            // Tiny numbers are slow.
-            func fade(_ value: Float, _ weight: Float) -> Float { weight < 1e-9 || value < 1e-9 ? 0 : value * weight }
+            let halvings = Float(microseconds.magnitude) * (-Self.log2OfE / microsecondsPerHour)
+            func fade(_ value: Float, _ weight: Float) -> Float {
+                weight < Self.negligible || value < Self.negligible ? 0 : value * weight
+            }
             let hour = Mathematics.exp2(halvings)
             return Pace(
                 all: fade(all, hour), strangers: fade(strangers, hour),
-                strangersOfDay: fade(strangersOfDay, Mathematics.exp2(halvings / 24)),
-                strangersOfWeek: fade(strangersOfWeek, Mathematics.exp2(halvings / 168)))
+                strangersOfDay: fade(strangersOfDay, Mathematics.exp2(halvings / hoursPerDay)),
+                strangersOfWeek: fade(strangersOfWeek, Mathematics.exp2(halvings / hoursPerWeek)))
         }
 
         static func of(stranger: Bool) -> Pace {
@@ -44,27 +55,31 @@ package struct OriginProfile: BitwiseCopyable, Sendable {
     private var lastAt: Int64 = 0
     private var lastFraudAt: Int64 = 0
     private(set) var payments: UInt32 = 0
-    /// Attempts of customers who were not among `users`.
+    /// The attempts of customers who were not among `users`.
     private(set) var arrivals: UInt32 = 0
     private var frauds: UInt32 = 0
-    /// At `lastAt`.
+    /// The pace as it was at `lastAt`.
     private var pace = Pace()
-    /// Marks of the last customers, the latest first; zero is free.
+    /// The marks of the last customers, the latest first. Unused elements are zero, and come last.
     private var users = InlineArray<12, UInt32>(repeating: 0)
-    /// For each of them, the verdicts that have cleared the customer here. From version 0.5 on.
+    /// For each element of `users`, the number of verdicts that have cleared that customer here.
     private var clearings = InlineArray<12, UInt8>(repeating: 0)
-    /// The day of the latest such payment; zero for none.
+    /// The day of the latest payment with such a verdict, or zero if there is none.
     private var clearedOn: Int32 = 0
-    /// For a shared detail, the part of `arrivals` that came in bursts of new accounts. From version 0.5 on.
+    /// For a shared detail, the part of `arrivals` that came in bursts of new accounts.
     private(set) var burstArrivals: Float = 0
 
     var declines = OriginDeclines()
-    /// For a card or an e-mail address: see `Profiles+Refunds`. Nil if an account or an earlier version has used it.
+    /// The balance of the guests who use a card or an e-mail address: see `Profiles+Refunds`. It is nil once an account
+    /// has used the value, and in stored profiles that began without a balance.
     var guestCents: Int64?
 
     /// The mark of all guests who can't be recognised.
     static let guest: UInt32 = 1
-    static func mark(ofUser key: UInt64) -> UInt32 { key == 0 ? guest : max(UInt32(truncatingIfNeeded: key), 2) }
+    /// Shortens a customer's key to its mark. No customer gets zero or the mark `guest`.
+    static func mark(ofUser key: UInt64) -> UInt32 {
+        key == 0 ? guest : max(UInt32(truncatingIfNeeded: key), guest + 1)
+    }
 
     @inline(__always)
     func forEachUser(_ body: (UInt32) -> Void) {
@@ -89,9 +104,10 @@ package struct OriginProfile: BitwiseCopyable, Sendable {
         (0..<Self.maximumUsers).contains { clearings[$0] > 0 && other.isCleared(users[$0]) }
     }
 
-    /// An analyst has found that its crowd is an office, a family or a box office. After a week that crowd is usual.
+    /// Whether an analyst has lately found that the origin's crowd is honest, such as an office, a family or a box
+    /// office.
     func hasClearedCrowd(at time: Int64) -> Bool {
-        clearedOn > 0 && Moment(time).day - clearedOn <= 7 && frauds(at: time) == 0
+        clearedOn > 0 && Moment(time).day - clearedOn <= Self.clearedCrowdDays && frauds(at: time) == 0
     }
 
     private var hasClearings: Bool { withUnsafeBytes(of: clearings) { $0.contains { $0 > 0 } } }
@@ -100,26 +116,26 @@ package struct OriginProfile: BitwiseCopyable, Sendable {
         withUnsafeBytes(of: users) { $0.assumingMemoryBound(to: UInt32.self).firstIndex(of: mark) }
     }
 
-    /// Whether the profile is so much older than its latest fraud, and so is this time.
+    /// Whether both the profile's first attempt and `time` are at least `microseconds` before its latest fraud.
     func precedesFraud(by microseconds: Int64, with time: Int64) -> Bool {
         max(firstAt, time) <= lastFraudAt - microseconds
     }
 
-    /// For a late payment it fades backwards in the same way.
+    /// For a payment that arrives late, the pace fades backwards in the same way.
     func pace(at time: Int64) -> Pace { payments == 0 ? pace : pace.faded(by: time - lastAt) }
-    func hours(at time: Int64) -> Float { payments == 0 ? 0 : Float(max(time - firstAt, 0)) / 3.6e9 }
+    func hours(at time: Int64) -> Float { payments == 0 ? 0 : Float(max(time - firstAt, 0)) / Self.microsecondsPerHour }
     func frauds(at time: Int64) -> UInt32 { time - lastFraudAt > Self.fraudMemory ? 0 : frauds }
 
     /// Strangers in an hour, on average before the last hour. A young origin counts as a day old, so that an attack
     /// does not become usual at once.
     func usualStrangers(_ pace: Pace, at time: Int64) -> Float {
-        max(pace.strangersOfWeek - pace.strangers, 0) / min(max(hours(at: time), 24), 168)
+        max(pace.strangersOfWeek - pace.strangers, 0) / min(max(hours(at: time), Self.hoursPerDay), Self.hoursPerWeek)
     }
 
     var lastUseMicroseconds: Int64 { max(lastAt, lastFraudAt) }
     var declineShare: Float { payments == 0 ? 0 : min(Float(declines.count) / Float(payments), 1) }
 
-    /// As it would be without the declined attempts that the event repeats.
+    /// The profile as it would be without the declined attempts that the event repeats.
     func withoutRetries(before event: borrowing PaymentEvent, by payer: Payer) -> OriginProfile {
         let retries = declines.retries(before: event)
         guard retries > 0 else { return self }
@@ -139,7 +155,8 @@ package struct OriginProfile: BitwiseCopyable, Sendable {
         var own = Pace.of(stranger: isStranger)
         if !becomesUsual { own.strangersOfWeek = 0 }
         pace = time >= lastAt ? pace(at: time) + own : pace + own.faded(by: lastAt - time)
-        (firstAt, lastAt) = (payments == 0 ? time : min(firstAt, time), max(lastAt, time))
+        firstAt = payments == 0 ? time : min(firstAt, time)
+        lastAt = max(lastAt, time)
         if payments < .max { payments += 1 }
     }
 
@@ -165,13 +182,14 @@ package struct OriginProfile: BitwiseCopyable, Sendable {
         if let index = position(of: mark) { clearings[index] = UInt8(clamping: Int(clearings[index]) + change) }
     }
 
+    /// Moves the customer to the front of `users`. A new one pushes the oldest out of a full list.
     mutating func add(user mark: UInt32) {
         if !has(mark), arrivals < .max { arrivals += 1 }
         var moved = mark
         var movedClearings: UInt8 = 0
-        for place in 0..<Self.maximumUsers {
-            swap(&users[place], &moved)
-            swap(&clearings[place], &movedClearings)
+        for index in 0..<Self.maximumUsers {
+            swap(&users[index], &moved)
+            swap(&clearings[index], &movedClearings)
             if moved == mark { clearings[0] = movedClearings }
             if moved == mark || moved == 0 { return }
         }
@@ -184,9 +202,10 @@ package struct OriginProfile: BitwiseCopyable, Sendable {
         _ = remove(users: [mark])
     }
 
-    /// False if nobody is left.
+    /// Removes these customers. Returns false if no customer is left.
     mutating func remove(users marks: Set<UInt32>) -> Bool {
-        var (kept, count) = (InlineArray<12, UInt32>(repeating: 0), 0)
+        var count = 0
+        var kept = InlineArray<12, UInt32>(repeating: 0)
         var keptClearings = InlineArray<12, UInt8>(repeating: 0)
         for index in 0..<Self.maximumUsers where users[index] != 0 && !marks.contains(users[index]) {
             kept[count] = users[index]
@@ -200,7 +219,9 @@ package struct OriginProfile: BitwiseCopyable, Sendable {
     }
 
     mutating func addFraud(at time: Int64) {
-        (frauds, lastFraudAt) = (min(frauds(at: time), .max - 1) + 1, max(lastFraudAt, time))
+        // This reads the previous `lastFraudAt`, so frauds that no longer count are dropped.
+        frauds = min(frauds(at: time), .max - 1) + 1
+        lastFraudAt = max(lastFraudAt, time)
     }
 
     mutating func removeFraud() {
@@ -209,16 +230,24 @@ package struct OriginProfile: BitwiseCopyable, Sendable {
     }
 }
 
+/// Optional parts come before the profile's first time, which is never negative. Each begins with a negative marker.
 extension OriginProfile: ByteCodable {
-    package static let minimumByteCount = 52 + 4 * maximumUsers
+    /// The three times, the three counts and the pace.
+    private static let fixedByteCount = 52
+    package static let minimumByteCount = fixedByteCount + MemoryLayout<UInt32>.size * maximumUsers
 
-    /// In the place of the first time, which is never negative. The declines follow.
-    private static let hasDeclines: Int64 = -1
-    /// Likewise, and before that. `burstArrivals`, `clearedOn` and `clearings` follow.
-    private static let hasClearingsAndBursts: Int64 = -2
-    /// Likewise, and first.
+    /// The first optional part holds `guestCents`.
     private static let hasGuestCents: Int64 = -3
-    private static let maximumByteCount = minimumByteCount + 8 + OriginDeclines.byteCount + 16 + maximumUsers + 16
+    /// The second holds `burstArrivals`, `clearedOn` and `clearings`.
+    private static let hasClearingsAndBursts: Int64 = -2
+    /// The third holds the declines.
+    private static let hasDeclines: Int64 = -1
+
+    private static let markerBytes = 8
+    private static let guestCentsBytes = markerBytes + 8
+    private static let clearingsAndBurstsBytes = markerBytes + 8 + maximumUsers
+    private static let declinesBytes = markerBytes + OriginDeclines.byteCount
+    private static let maximumByteCount = minimumByteCount + guestCentsBytes + clearingsAndBurstsBytes + declinesBytes
 
     package func encode(into writer: inout ByteWriter) {
         ProfileWriter.append(to: &writer, atMost: Self.maximumByteCount) {
@@ -251,7 +280,7 @@ extension OriginProfile: ByteCodable {
         writer.write(pace.strangers)
         writer.write(pace.strangersOfDay)
         writer.write(pace.strangersOfWeek)
-        for place in 0..<Self.maximumUsers { writer.write(users[place]) }
+        for index in 0..<Self.maximumUsers { writer.write(users[index]) }
     }
 
     package init(from reader: inout ByteReader) throws(MalformedBytes) {
@@ -264,12 +293,16 @@ extension OriginProfile: ByteCodable {
             for index in 0..<Self.maximumUsers { clearings[index] = try reader.read() }
         }
         if try reader.skip(marker: Self.hasDeclines) { declines = try OriginDeclines(from: &reader) }
-        (firstAt, lastAt, lastFraudAt) = try (reader.readTime(), reader.readTime(), reader.readTime())
-        (payments, arrivals, frauds) = try (reader.read(), reader.read(), reader.read())
+        firstAt = try reader.readTime()
+        lastAt = try reader.readTime()
+        lastFraudAt = try reader.readTime()
+        payments = try reader.read()
+        arrivals = try reader.read()
+        frauds = try reader.read()
         pace = try Pace(
             all: reader.readAmount(), strangers: reader.readAmount(), strangersOfDay: reader.readAmount(),
             strangersOfWeek: reader.readAmount())
-        for place in 0..<Self.maximumUsers { users[place] = try reader.read() }
+        for index in 0..<Self.maximumUsers { users[index] = try reader.read() }
     }
 }
 

@@ -2,10 +2,22 @@ import Basics
 import Events
 import RecordStore
 
-/// The profiles of devices, IP addresses and networks, which are in `Records`.
+/// Reads and updates the profiles of devices, IP addresses and networks, which are in `Records`.
+///
+/// An attack shows at its origin as many strangers in a short time, but so does an ordinary hour at a mobile carrier or
+/// a till. So an origin's strangers are compared with what is usual for it, and with the rise at all other origins.
+/// That ratio is its *surge*.
 struct Origins: Sendable {
     /// From this surge on, an origin's payments have no part in what is usual for a merchant or for the cluster.
     private static let crowd: Float = 8
+    /// If this share of an origin's attempts is declined, none of its strangers counts as usual.
+    private static let hostileDeclineShare: Float = 0.75
+    /// At least this many strangers an hour count as usual at all other origins, which keeps their rise finite.
+    private static let minimumUsualStrangers: Float = 0.2
+    /// A till may do most of a day's business in an hour. So a device may exceed its usual strangers by a factor that
+    /// grows by one for each `hoursPerPeakFactor` of its age, up to `maximumPeakFactor`.
+    private static let hoursPerPeakFactor: Float = 8
+    private static let maximumPeakFactor: Float = 8
 
     /// All payments as if they had one origin. In a sale every origin has more strangers than usual.
     private var everybody = OriginProfile()
@@ -44,7 +56,8 @@ struct Origins: Sendable {
             if profile.declines.retries(before: event) > 0 { isRetry = true }
             if withoutRetries { profile = profile.withoutRetries(before: event, by: payer) }
             let pace = profile.pace(at: time) + .of(stranger: payer.isStranger(to: profile))
-            var (users, linked): (Float, Float) = (1, 0)
+            var users: Float = 1
+            var linked: Float = 0
             profile.forEachUser { other in
                 guard other != mark else { return }
                 users += 1
@@ -65,7 +78,7 @@ struct Origins: Sendable {
             // Strangers who are nearly all declined never become usual, however long they come.
             var surge = Self.surge(of: origin, profile, pace, beside: everybody, at: time)
             if origin == .device, profile.hasClearedCrowd(at: time) { surge = min(surge, 1) }
-            set(.surge, profile.declineShare >= 0.75 ? pace.strangers : surge)
+            set(.surge, profile.declineShare >= Self.hostileDeclineShare ? pace.strangers : surge)
             set(.frauds, frauds)
             set(.fraudShare, min(frauds / Float(max(profile.arrivals, 1)), 1))
             set(.linkedFrauds, linked)
@@ -80,10 +93,11 @@ struct Origins: Sendable {
         at time: Int64
     ) -> Float {
         guard pace.strangers > 1 else { return pace.strangers }
-        let (usual, all) = (profile.usualStrangers(pace, at: time), everybody.pace(at: time))
-        let elsewhere = (all.strangers - pace.strangers) / max(everybody.usualStrangers(all, at: time) - usual, 0.2)
-        // A till may do most of a day's business in an hour.
-        let peak = origin == .device ? min(profile.hours(at: time) / 8, 8) : 1
+        let usual = profile.usualStrangers(pace, at: time)
+        let all = everybody.pace(at: time)
+        let usualElsewhere = max(everybody.usualStrangers(all, at: time) - usual, minimumUsualStrangers)
+        let elsewhere = (all.strangers - pace.strangers) / usualElsewhere
+        let peak = origin == .device ? min(profile.hours(at: time) / hoursPerPeakFactor, maximumPeakFactor) : 1
         return pace.strangers / (1 + usual * max(elsewhere, peak, 1))
     }
 
@@ -93,23 +107,25 @@ struct Origins: Sendable {
         return key.high != 0 && records.read(key) { $0.origin?.value.declines.isOfOrder(event) == true }
     }
 
-    /// Counts an attempt. True if it is part of a crowd.
-    /// - Parameter isProbe: it is tiny. A crowd of those never becomes usual, however long it goes on.
-    mutating func fold(
+    /// Counts an attempt, and returns whether it is part of a crowd.
+    ///
+    /// - Parameter isProbe: says whether the amount is tiny. A crowd of such attempts never becomes usual, however long
+    ///   it goes on.
+    mutating func addAttempt(
         _ event: borrowing PaymentEvent, by payer: Payer, isProbe: () -> Bool,
         _ records: inout Records
     ) -> Bool {
         let time = event.timeUpToArrival
         let mark = payer.mark
-        var (isCrowd, isStranger) = (false, false)
+        var isCrowd = false
+        var isStranger = false
         Self.forEach(of: event) { [everybody] origin, key in
             records.changeOrigin(RecordKey(origin.kind, key)) { profile in
                 let isStrangerHere = payer.isStranger(to: profile)
                 if isStrangerHere, !isCrowd {
                     let pace = profile.pace(at: time) + .of(stranger: true)
-                    (isStranger, isCrowd) = (
-                        true, Self.surge(of: origin, profile, pace, beside: everybody, at: time) >= Self.crowd
-                    )
+                    isStranger = true
+                    isCrowd = Self.surge(of: origin, profile, pace, beside: everybody, at: time) >= Self.crowd
                 }
                 profile.addAttempt(at: time, isStranger: isStrangerHere, becomesUsual: !(isCrowd && isProbe()))
                 profile.add(user: mark)
@@ -120,16 +136,16 @@ struct Origins: Sendable {
         return isCrowd
     }
 
-    /// A decline was reported after its payment.
-    func foldDecline(_ payment: PaymentEvent, _ records: inout Records) {
+    /// Counts a decline that was reported after its payment.
+    func addDecline(_ payment: PaymentEvent, _ records: inout Records) {
         Self.forEach(of: payment) { origin, key in
             guard profile(origin, key, records) != nil else { return }
             records.changeOrigin(RecordKey(origin.kind, key)) { $0.declines.addDecline(payment) }
         }
     }
 
-    /// The payment has become a known fraud, or has ceased to be one.
-    func fold(_ payment: PaymentEvent, by payer: Payer, isFraud: Bool, _ records: inout Records) {
+    /// Counts a payment that has become a known fraud, or takes out one that has ceased to be one.
+    func updateFrauds(_ payment: PaymentEvent, by payer: Payer, isFraud: Bool, _ records: inout Records) {
         let mark = payer.mark
         Self.forEach(of: payment) { origin, key in
             records.changeOrigin(RecordKey(origin.kind, key)) {
@@ -142,8 +158,9 @@ struct Origins: Sendable {
         records[fraudsOf: mark] = UInt32(clamping: Int(records[fraudsOf: mark]) + (isFraud ? 1 : -1))
     }
 
-    /// A verdict has cleared the customer of the frauds at the payment's origins, or is taken back.
-    func fold(_ payment: PaymentEvent, by payer: Payer, clearing change: Int, _ records: inout Records) {
+    /// Counts a verdict that clears the customer of the frauds at the payment's origins, or takes it back with a
+    /// `change` of -1.
+    func updateClearings(_ payment: PaymentEvent, by payer: Payer, change: Int, _ records: inout Records) {
         Self.forEach(of: payment) { origin, key in
             guard profile(origin, key, records) != nil else { return }
             records.changeOrigin(RecordKey(origin.kind, key)) {
@@ -176,5 +193,11 @@ extension Records {
 }
 
 extension Origin {
-    var kind: RecordKey.Kind { self == .device ? .device : self == .ip ? .ip : .network }
+    var kind: RecordKey.Kind {
+        switch self {
+        case .device: .device
+        case .ip: .ip
+        case .network: .network
+        }
+    }
 }

@@ -4,8 +4,9 @@ import RecordStore
 
 /// The customer of an event, as origins, shared details and merchants see them.
 ///
-/// Attacks show as crowds of strangers, so honest crowds must consist of people who are none. These are customers on a
-/// device that they are known to use, customers who pay as before, and guests who return with the same card and device.
+/// Attacks show as crowds of strangers, so the people of an honest crowd must not count as strangers. These are
+/// customers on a device that they are known to use, customers who pay as before, and guests who return with the same
+/// card and device.
 struct Payer {
     /// A tester of cards may keep the e-mail address and the device, but is declined more often than this.
     private static let honestDeclines: UInt32 = 3
@@ -25,15 +26,16 @@ struct Payer {
         repetition != .none || visit.acquaintance == .firstDay || visit.acquaintance == .returningAgain
     }
 
-    /// Only its mark is of use.
-    init(of event: borrowing PaymentEvent) {
+    /// Sets only the mark and `isGuest`. `Profiles.payer(of:)` adds what the profiles know.
+    fileprivate init(of event: borrowing PaymentEvent) {
         isGuest = event.userKey == 0
         mark = OriginProfile.mark(ofUser: isGuest ? event.guestKey : event.userKey)
     }
 
     func isStranger(to origin: OriginProfile) -> Bool { !isVouchedFor && (isGuest || !origin.has(mark)) }
 
-    /// The same for a shared detail. A parcel locker is new to many customers, but few of those are new themselves.
+    /// Whether the customer is a stranger to a shared detail. A parcel locker is new to many customers, but few of
+    /// those are new themselves, so established customers do not count.
     func isNewAccount(to detail: OriginProfile) -> Bool {
         mark != OriginProfile.guest && !visit.isEstablished && !detail.has(mark)
     }
@@ -64,7 +66,7 @@ struct Payer {
 }
 
 extension Profiles {
-    /// For an event that is not folded yet, or for a fact that follows it.
+    /// Looks up the customer of an event that is not applied yet, or of a later fact about it.
     func payer(of event: PaymentEvent, hasKnownDevice: Bool = false) -> Payer {
         var payer = Payer(of: event)
         payer.isVouchedFor = hasKnownDevice

@@ -3,17 +3,18 @@ import Events
 import RecordStore
 
 extension PaymentEvent {
-    /// Nil if the event lacks it.
+    /// Returns nil if the event lacks the detail.
     func key(of detail: SharedDetail) -> RecordKey? {
-        let key = detail != .payee ? detailKeys[detail.rawValue] : kind == .payout ? merchantKey : 0
+        let payeeKey = kind == .payout ? merchantKey : 0
+        let key = detail == .payee ? payeeKey : detailKeys[detail.rawValue]
         return key == 0 ? nil : RecordKey(.value, key)
     }
 
-    /// False for most events of a business without own fields.
+    /// This is false for most events of a business without own fields.
     var hasDetails: Bool { detailKeys != .zero || kind == .payout }
 
-    /// An e-mail address comes twice if it is another spelling of its `Mailbox`. Only the profile of the spelling has the
-    /// frauds from before version 0.5.
+    /// An e-mail address comes twice if it is another spelling of its `Mailbox`. Stored frauds may be only in the
+    /// profile of the spelling.
     @inline(__always)
     func forEachDetail(_ body: (SharedDetail, RecordKey) -> Void) {
         guard hasDetails else { return }
@@ -26,7 +27,17 @@ extension PaymentEvent {
     fileprivate var countsForDetails: Bool { kind.isScored || kind == .incoming }
 }
 
+/// The profiles of shared details: cards, e-mail addresses, delivery addresses and payees.
+///
+/// A detail links customers who otherwise have nothing in common. Each value has an `OriginProfile` with its customers
+/// and known frauds. Once it has a fraud, a further customer joins it only after the decision, so that a stopped
+/// attempt does not make that customer one of its users.
 extension Records {
+    /// A customer counts as the owner of a value if both were known this many days before its latest fraud.
+    private static let ownerLeadDays: Int64 = 30
+    /// The lead is shorter for an e-mail address, because anybody can type another person's.
+    private static let emailOwnerLeadDays: Int64 = 7
+
     func observeDetails(of event: PaymentEvent, by payer: Payer, into features: inout FeatureVector) {
         event.forEachDetail { detail, key in
             func raise(_ feature: Feature, to value: Float) { features[feature] = max(features[feature], value) }
@@ -41,7 +52,8 @@ extension Records {
         }
     }
 
-    /// On another device a guest has another mark. Then the card shows that this is the guest whom a verdict has cleared.
+    /// On another device a guest has another mark. Then the card shows that this is the guest whom a verdict has
+    /// cleared.
     private func isClearedGuest(of event: PaymentEvent, in profile: OriginProfile) -> Bool {
         guard event.userKey == 0, let card = event.key(of: .card) else { return false }
         return read(card) { $0.origin?.value.sharesClearedCustomer(with: profile) ?? false }
@@ -60,8 +72,8 @@ extension Records {
         if detail == .address, payer.visit.hasNewDevice, !profile.precedesFraud(by: Limits.dayMicroseconds, with: 0) {
             return frauds
         }
-        // A customer who had the value long before is its owner. Anybody can type another person's e-mail address.
-        let lead = (detail == .email ? 7 : 30) * Limits.dayMicroseconds
+        // A customer who had the value long before is its owner.
+        let lead = (detail == .email ? Self.emailOwnerLeadDays : Self.ownerLeadDays) * Limits.dayMicroseconds
         if payer.visit.isEstablished, profile.precedesFraud(by: lead, with: payer.visit.customerSince) {
             return 0
         }
@@ -71,14 +83,17 @@ extension Records {
     /// Counts a new event, which has no decision yet.
     ///
     /// - Returns: the details with known frauds. `addCustomer` must follow for them.
-    mutating func foldDetails(of event: PaymentEvent, by payer: Payer) -> [RecordKey] {
+    mutating func addAttemptToDetails(of event: PaymentEvent, by payer: Payer) -> [RecordKey] {
         var defrauded: [RecordKey] = []
         guard event.countsForDetails else { return defrauded }
         event.forEachDetail { detail, key in
             changeOrigin(key) { profile in
                 profile.updateBalance(of: detail, usedBy: payer)
-                guard profile.frauds(at: event.timeUpToArrival) == 0 else { return defrauded.append(key) }
-                profile.addUse(by: event, payer, countsCustomer: true)
+                if profile.frauds(at: event.timeUpToArrival) == 0 {
+                    profile.addUse(by: event, payer, countsCustomer: true)
+                } else {
+                    defrauded.append(key)
+                }
             }
         }
         return defrauded
@@ -89,15 +104,16 @@ extension Records {
         for key in keys {
             changeOrigin(key) { profile in
                 if facts.ruling.reachesAnalysts, payer.triesAgain {
-                    return profile.addAttempt(at: facts.event.timeUpToArrival, isStranger: false, becomesUsual: true)
+                    profile.addAttempt(at: facts.event.timeUpToArrival, isStranger: false, becomesUsual: true)
+                } else {
+                    profile.addUse(by: facts.event, payer, countsCustomer: !facts.ruling.reachesAnalysts)
                 }
-                profile.addUse(by: facts.event, payer, countsCustomer: !facts.ruling.reachesAnalysts)
             }
         }
     }
 
     /// Counts a label, or an outcome, which may bring a detail that the event did not have.
-    mutating func foldDetails(from before: PaymentFacts, to after: PaymentFacts, by payer: Payer) {
+    mutating func reviseDetails(from before: PaymentFacts, to after: PaymentFacts, by payer: Payer) {
         let event = after.event
         guard event.countsForDetails else { return }
         event.forEachDetail { detail, key in
@@ -124,6 +140,9 @@ extension Records {
 }
 
 extension OriginProfile {
+    /// The days of a week without the latest one.
+    private static let earlierDaysOfWeek: Float = 6
+
     /// A balance begins with a guest's first use of the value, and ends when an account uses it.
     fileprivate mutating func updateBalance(of detail: SharedDetail, usedBy payer: Payer) {
         guard detail == .card || detail == .email else { return }
@@ -133,7 +152,10 @@ extension OriginProfile {
     fileprivate mutating func addUse(by event: PaymentEvent, _ payer: Payer, countsCustomer: Bool) {
         let time = event.timeUpToArrival
         let isNewAccount = payer.isNewAccount(to: self)
-        if isNewAccount, countsCustomer { return addNewAccount(payer.mark, at: time) }
+        if isNewAccount, countsCustomer {
+            addNewAccount(payer.mark, at: time)
+            return
+        }
         addAttempt(at: time, isStranger: isNewAccount, becomesUsual: true)
         if countsCustomer { add(user: payer.mark) }
     }
@@ -142,7 +164,7 @@ extension OriginProfile {
     fileprivate func surge(ofDetailWith payer: Payer, at time: Int64) -> Float {
         if isCleared(payer.mark) || hasClearedCrowd(at: time) { return 0 }
         let pace = pace(at: time)
-        let usual = max(pace.strangersOfWeek - pace.strangersOfDay, 0) / 6
+        let usual = max(pace.strangersOfWeek - pace.strangersOfDay, 0) / Self.earlierDaysOfWeek
         let isCounted = payer.triesAgain && frauds(at: time) > 0
         return (pace.strangersOfDay + (payer.isNewAccount(to: self) && !isCounted ? 1 : 0)) / (1 + usual)
     }

@@ -2,11 +2,11 @@ import Basics
 import Events
 import RecordStore
 
-/// The logins of devices, IP addresses and networks, from version 0.4 on.
+/// The logins of devices, IP addresses and networks.
 ///
-/// An office has many logins, and most succeed. A thief with a list of passwords fails at most accounts. So an origin has
-/// two more profiles beside that of its payments: one for the logins that were tried, and one for those that failed. A
-/// blocked login is in neither, so blocking does not dilute the evidence.
+/// An office has many logins, and most succeed. A thief with a list of passwords fails at most accounts. So an origin
+/// has two more profiles beside that of its payments: one for the logins that were tried, and one for those that
+/// failed. A blocked login is in neither, so blocking does not dilute the evidence.
 extension Records {
     private enum LoginKind: UInt64 {
         case tried = 1
@@ -26,7 +26,7 @@ extension Records {
     }
 
     /// - Parameter before: nil for a new login.
-    mutating func foldLogin(_ event: PaymentEvent, from before: Course?, to after: Course) {
+    mutating func countLogin(_ event: PaymentEvent, from before: Course?, to after: Course) {
         func isTried(_ course: Course?) -> Bool { course == .wentThrough || course == .declined }
         if isTried(after), !isTried(before) { add(event, to: .tried) }
         if after == .declined, before != .declined { add(event, to: .failed) }

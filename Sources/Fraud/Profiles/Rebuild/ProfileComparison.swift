@@ -1,10 +1,10 @@
 import Basics
 import RecordStore
 
-/// Finds the records in which a cluster's profiles differ from wanted ones, while both go on taking payments.
+/// Finds the records in which a cluster's profiles differ from wanted ones, while both go on applying payments.
 ///
-/// The first comparison of a shard reads all its records. A later one reads only those that differed last time, and those
-/// that the journal of either side has seen change since. So each pass is shorter than the one before.
+/// The first comparison of a shard reads all its records. A later one reads only those that differed last time, and
+/// those that the journal of either side has seen change since. So each pass is shorter than the one before.
 package struct ProfileComparison: Sendable {
     /// Where the journals of a shard were at its last comparison.
     private struct Mark {
@@ -14,19 +14,21 @@ package struct ProfileComparison: Sendable {
     }
 
     private static let keysAtOnce = 256
+    /// Each pass moves the clock of the wanted profiles by a second, so that their journal separates the passes.
+    private static let passMicroseconds: Int64 = 1_000_000
 
     private var marks = [Mark?](repeating: nil, count: RecordKey.shardCount)
 
     package init() {}
 
-    /// To be called before the wanted profiles take anything, at the start and after each pass. It moves the clock that
-    /// dates their changes.
-    package func prepare(_ wanted: inout Profiles) { wanted.records.clock += 1_000_000 }
+    /// Moves the clock that dates the changes of the wanted profiles. Call it before they apply anything, at the start
+    /// and after each pass.
+    package func prepare(_ wanted: inout Profiles) { wanted.records.clock += Self.passMicroseconds }
 
-    /// Both sides must have taken the same entries. Blocks.
+    /// Compares one shard, and blocks while it reads. Both sides must have applied the same entries.
     ///
-    /// - Parameter erasedUsers: those whose marks the wanted profiles may still have. They are removed from every record
-    ///   that is compared, like its expired cells, so that nothing comes back that a sweep has removed.
+    /// - Parameter erasedUsers: the users whose marks the wanted profiles may still have. They are removed from every
+    ///   record that is compared, like its expired cells, so that nothing comes back that a sweep has removed.
     package mutating func replacements(
         inShard index: Int, of actual: Records, by wanted: inout Profiles, erasedUsers: [UInt64]
     ) throws -> [RecordReplacement] {
@@ -55,7 +57,7 @@ package struct ProfileComparison: Sendable {
         return found
     }
 
-    /// Nil at the first comparison, and if a journal can't say.
+    /// Returns nil at the first comparison, and if a journal can't list the changes since the last one.
     private func changedKeys(_ actual: RecordShard, _ wanted: RecordShard) throws -> [RecordKey]? {
         guard let mark = marks[actual.index],
             let ofActual = try actual.changedKeys(sinceErasures: mark.actual.erasures, at: mark.actual.time),

@@ -3,16 +3,19 @@ import RecordStore
 
 /// New content for one record. It counts only while the record is as it was when the two were compared.
 package struct RecordReplacement: Sendable, Equatable {
+    /// The encoded hash and the length of the content.
+    private static let headerByteCount = 12
+
     let key: RecordKey
     /// The `RecordChecksum.hash` of the content that it replaces.
     let replacedHash: UInt64
-    /// No bytes remove the record.
+    /// The new content. If it is empty, the record is removed.
     let bytes: [UInt8]
 
-    package var byteCount: Int { RecordKey.maximumByteCount + 12 + bytes.count }
+    package var byteCount: Int { RecordKey.maximumByteCount + Self.headerByteCount + bytes.count }
 }
 
-/// What the profiles hold outside their records: the usual amounts and shares, and the counters' own marks.
+/// What the profiles hold outside their records: the usual amounts and shares, and the counters' clocks.
 package struct SharedProfiles: Sendable, Equatable {
     private let bytes: [UInt8]
 
@@ -61,7 +64,7 @@ extension Profiles {
         }
     }
 
-    /// All records must be those of the other profiles by now. `Counters.adopt` must follow.
+    /// Replaces everything but the records, which must all be replaced already. `Counters.adopt` must follow.
     package mutating func replace(_ shared: SharedProfiles) {
         guard var new = try? shared.decoded() else { preconditionFailure("it was checked when it was read") }
         swap(&new.records, &records)
@@ -72,7 +75,7 @@ extension Profiles {
 // MARK: - Bytes
 
 extension RecordReplacement: ByteCodable {
-    package static var minimumByteCount: Int { RecordKey.minimumByteCount + 12 }
+    package static var minimumByteCount: Int { RecordKey.minimumByteCount + headerByteCount }
 
     package func encode(into writer: inout ByteWriter) {
         writer.put(key, replacedHash)

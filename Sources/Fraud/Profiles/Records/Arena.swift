@@ -4,13 +4,13 @@ import Synchronization
 
 /// Memory for plain data that is allocated piece by piece and freed at once.
 ///
-/// A payment reads and changes a dozen records in many small steps. If those were objects, each step would count references,
-/// and each record would be freed alone. An arena only moves a pointer to allocate, and nothing in it is counted.
+/// A payment reads and changes a dozen records in many small steps. If those were objects, each step would count
+/// references, and each record would be freed alone. An arena only moves a pointer to allocate, and nothing in it is
+/// counted.
 ///
 /// A `Box` or a `List` is a pointer into the arena. It is valid while the arena or one of its forks exists, and until a
-/// `rollBack` to an earlier mark. Those who share a piece must not change it. `RecordLayer` sees to both.
+/// `rollBack` to an earlier mark. A piece that is shared must not change. `RecordLayer` ensures both.
 package struct Arena {
-
     package struct Mark: @unchecked Sendable {
         fileprivate let chunkCount: Int
         fileprivate let free: UnsafeMutableRawBufferPointer
@@ -22,9 +22,9 @@ package struct Arena {
     private static let chunkBytes = 4 << 10...Chunk.hugeBytes
 
     private var chunks: [Chunk] = []
-    /// The rest of the last chunk.
+    /// The unused rest of the last chunk.
     private var free = UnsafeMutableRawBufferPointer(start: nil, count: 0)
-    /// What has been allocated.
+    /// The bytes that have been allocated.
     package private(set) var byteCount = 0
 
     package init() {}
@@ -67,11 +67,12 @@ package struct Arena {
 
 /// A piece of an arena's memory.
 ///
-/// Records are at random places, and a busy node fills hundreds of megabytes between two writes. So the largest chunks are huge
-/// pages, which spare the processor most translations of addresses. The next arena uses them again, so the kernel need not
-/// clear new ones.
+/// Records are at random addresses, and a busy node fills hundreds of megabytes between two writes. So the largest
+/// chunks are huge pages, which spare the processor most translations of addresses. The next arena uses them again, so
+/// the kernel need not clear new ones.
 private final class Chunk {
     static let hugeBytes = 2 << 20
+    /// At most this many unused huge pages are kept, which is 256 MiB.
     private static let maximumSpare = 128
     /// The addresses of unused huge pages.
     private static let spare = Mutex<[UInt]>([])
@@ -114,7 +115,7 @@ private final class Chunk {
 }
 
 extension Arena {
-    /// One value.
+    /// A pointer to one value in an arena.
     package struct Box<Value: BitwiseCopyable>: BitwiseCopyable, @unchecked Sendable {
         private let address: UnsafeMutablePointer<Value>
 
@@ -124,7 +125,7 @@ extension Arena {
             address.initialize(to: value)
         }
 
-        /// Straight from one place to the other, which matters for a large value.
+        /// Copies from address to address, which spares a large value a second copy.
         @inline(__always)
         package init(copying other: Box, in arena: inout Arena) {
             address = arena.allocate(Value.self, count: 1)
@@ -136,13 +137,17 @@ extension Arena {
             @inline(__always) nonmutating unsafeMutableAddress { address }
         }
 
-        /// Has the processor fetch the value.
+        /// Prefetches the value into the processor's cache.
         @inline(__always)
         func prefetch() { prefetchMemory(at: address, bytes: MemoryLayout<Value>.size) }
     }
 
-    /// An array that checks its bounds. When it outgrows its room, it moves and leaves that unused.
+    /// An array in an arena that checks its bounds. When it outgrows its capacity, it moves and leaves the old memory
+    /// unused.
     package struct List<Element: BitwiseCopyable>: RandomAccessCollection, BitwiseCopyable, @unchecked Sendable {
+        /// A full list doubles its capacity, and grows by at least this many elements.
+        private static var minimumGrowth: Int { 4 }
+
         private var start: UnsafeMutablePointer<Element>?
         private var length: Int32 = 0
         private var capacity: Int32 = 0
@@ -163,7 +168,7 @@ extension Arena {
             length = Int32(count)
         }
 
-        /// - Parameter spare: room for so many more.
+        /// - Parameter spare: the number of further elements for which the list gets room.
         @inline(__always)
         package init(copying elements: UnsafeBufferPointer<Element>, spare: Int = 0, in arena: inout Arena) {
             self.init(capacity: elements.count + spare, in: &arena)
@@ -199,11 +204,13 @@ extension Arena {
 
         @inline(__always)
         package mutating func insert(_ element: Element, at index: Int, in arena: inout Arena) {
-            precondition(0...count ~= index, "no such place")
-            if length == capacity { self = List(copying: self, spare: Swift.max(4, count), in: &arena) }
-            let place = start.unsafelyUnwrapped + index
-            if index < count { (place + 1).moveInitialize(from: place, count: count - index) }
-            place.initialize(to: element)
+            precondition(0...count ~= index, "no such index")
+            if length == capacity {
+                self = List(copying: self, spare: Swift.max(Self.minimumGrowth, count), in: &arena)
+            }
+            let target = start.unsafelyUnwrapped + index
+            if index < count { (target + 1).moveInitialize(from: target, count: count - index) }
+            target.initialize(to: element)
             length += 1
         }
 
@@ -214,16 +221,16 @@ extension Arena {
             length -= Int32(range.count)
         }
 
-        package mutating func removeAll(where isMeant: (Element) -> Bool) {
+        package mutating func removeAll(where matches: (Element) -> Bool) {
             var kept = 0
-            for element in self where !isMeant(element) {
+            for element in self where !matches(element) {
                 self[kept] = element
                 kept += 1
             }
             length = Int32(kept)
         }
 
-        /// Has the processor fetch these elements.
+        /// Prefetches these elements into the processor's cache.
         @inline(__always)
         func prefetch(_ range: Range<Int>) {
             guard let start else { return }

@@ -4,8 +4,13 @@ import Synchronization
 
 /// Decodes single `StoredRecords` for readers that may change nothing. All threads share what was read lately.
 final class DecodedRecords: Sendable {
+    /// `recent` is dropped when it exceeds a sixteenth of the record cache, or 8 MiB if that is less.
+    private static let cacheDivisor = 16
+    private static let maximumBytes = 8 << 20
+
     let stored: StoredRecords
-    /// Absent keys are in it too. Its records never change, so only its index needs the lock.
+    /// The records that were read lately, with an empty one for each absent key. They never change, so only the layer's
+    /// index needs the lock.
     private let recent = Mutex<RecordLayer?>(nil)
 
     init(_ stored: StoredRecords) { self.stored = stored }
@@ -21,7 +26,7 @@ final class DecodedRecords: Sendable {
         // The lock is not held while the disk is read.
         var bytes: [UInt8] = []
         stored.read([key]) { bytes = Array($1) }
-        let limit = min((stored.storage?.cacheSize.bytes ?? 0) / 16, 8 << 20)
+        let limit = min((stored.storage?.cacheSize.bytes ?? 0) / Self.cacheDivisor, Self.maximumBytes)
         do {
             return try recent.withLock { [bytes] recent in
                 let layer = recent.flatMap { $0.size.bytes > limit ? nil : $0 } ?? RecordLayer()

@@ -1,9 +1,10 @@
 import RecordStore
 
-/// Records as one view of the store has them, decoded ahead of their use. They never change, so any thread may make them.
+/// Records as one view of the store has them, decoded ahead of their use. They never change, so any thread may make
+/// them.
 public struct FetchedRecords: Sendable {
     private let stored: StoredRecords
-    /// Absent keys are in it too.
+    /// A key that was looked up in vain has an empty record here.
     private let layer = RecordLayer()
 
     init(_ keys: [RecordKey], from stored: StoredRecords) {
@@ -15,6 +16,6 @@ public struct FetchedRecords: Sendable {
         layer.read(unread, from: stored)
     }
 
-    /// Nil for another view, because a write in between may have changed any record.
+    /// Returns nil for another view of the store, because a write in between may have changed any record.
     func layer(of current: StoredRecords) -> RecordLayer? { current === stored ? layer : nil }
 }

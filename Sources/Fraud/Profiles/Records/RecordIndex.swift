@@ -7,6 +7,9 @@ struct RecordIndex: BitwiseCopyable {
         var record: Arena.Box<CachedRecord>?
     }
 
+    /// The number of slots is zero or a power of two, so that `mask` turns a hash into a position.
+    private static let minimumSlots = 4
+
     private var slots = Arena.List<Slot>()
     private(set) var count = 0
     /// `RecordLayer.generation` when the slots were allocated.
@@ -22,7 +25,7 @@ struct RecordIndex: BitwiseCopyable {
             slots = Arena.List(copying: other.slots, in: &arena)
             return
         }
-        slots = Arena.List(repeating: Slot(), count: max(4, 2 * other.slots.count), in: &arena)
+        slots = Arena.List(repeating: Slot(), count: max(Self.minimumSlots, 2 * other.slots.count), in: &arena)
         for slot in other.slots where slot.record != nil {
             var position = slot.hash & mask
             while slots[position].record != nil { position = next(after: position) }
@@ -83,14 +86,14 @@ struct RecordIndex: BitwiseCopyable {
         }
     }
 
-    /// Has the processor fetch the key's slot.
+    /// Prefetches the key's slot into the processor's cache.
     @inline(__always)
     func prefetchSlot(of key: RecordKey) {
         let position = key.tableHash & mask
         if count > 0 { slots.prefetch(position..<position + 1) }
     }
 
-    /// Has the processor fetch the record that is probably the key's. It reads only slots.
+    /// Prefetches the record that is probably the key's. It reads only slots.
     @inline(__always)
     func prefetchRecord(of key: RecordKey) {
         guard count > 0 else { return }

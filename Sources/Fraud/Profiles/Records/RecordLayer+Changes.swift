@@ -2,6 +2,9 @@ import Basics
 import RecordStore
 
 extension [RecordLayer] {
+    /// While one record is encoded, the one that is this many records ahead is prefetched.
+    private static var prefetchDistance: Int { 2 }
+
     /// Encodes the newest change of each key of one shard. The newest layer comes first.
     func changes(inShard shard: Int) -> ShardChanges {
         var changed: [(key: RecordKey, record: Arena.Box<CachedRecord>)] = []
@@ -19,10 +22,11 @@ extension [RecordLayer] {
 
         var changes: [RecordChange] = []
         changes.reserveCapacity(changed.count)
-        let bytes = ProfileWriter.bytes(atMost: changed.reduce(0) { $0 + $1.record.value.record.maximumByteCount }) {
-            writer in
+        let maximumByteCount = changed.reduce(0) { $0 + $1.record.value.record.maximumByteCount }
+        let bytes = ProfileWriter.bytes(atMost: maximumByteCount) { writer in
             for position in changed.indices {
-                changed[Swift.min(position + 2, changed.count - 1)].record.value.record.prefetch()
+                let ahead = Swift.min(position + Self.prefetchDistance, changed.count - 1)
+                changed[ahead].record.value.record.prefetch()
                 let cached = changed[position].record.value
                 let start = writer.count
                 cached.record.encode(into: &writer)

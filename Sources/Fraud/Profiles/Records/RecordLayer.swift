@@ -11,7 +11,7 @@ struct CachedRecord: BitwiseCopyable, Sendable {
     var changedAt: Int64 = 0
     /// The checksum of the stored record. Nil if that was still being written when this one replaced it.
     var stored: RecordChecksum? = RecordChecksum()
-    /// False if it was only fetched into its layer. The layer's write then leaves it out.
+    /// This is false if the record was only fetched into its layer. The layer's write then leaves it out.
     var isChanged = false
     /// See `Records.eraseReference`.
     var isErased = false
@@ -25,8 +25,8 @@ struct CachedRecord: BitwiseCopyable, Sendable {
 /// *generation*. The first change of an older record copies it to the arena's end, and points the index there.
 ///
 /// - An undo points the index back, and restores the arena's length.
-/// - A layer that several states share never changes again. Each state that wants to change it goes on in a `fork`, which
-///   shares the records until it changes them.
+/// - A layer that several states share never changes again. Each state that wants to change it goes on in a `fork`,
+///   which shares the records until it changes them.
 final class RecordLayer: @unchecked Sendable {
     struct Savepoint: Sendable {
         fileprivate let changeCount: Int
@@ -35,20 +35,20 @@ final class RecordLayer: @unchecked Sendable {
         fileprivate let counts: CacheSize
     }
 
-    /// It is shared from the start.
+    /// All states share this layer, so the first change forks it.
     static let empty = RecordLayer()
 
     @exclusivity(unchecked) var arena = Arena()
-    /// An undo must not take back the growth of an index, so the indexes have their own.
+    /// An undo must not take back the growth of an index, so the indexes have their own arena.
     @exclusivity(unchecked) private var indexArena = Arena()
-    /// One for each shard. So neither growth nor the first change after a fork copies all of them at once.
+    /// Each shard has its own index, so neither growth nor the first change after a fork copies all of them at once.
     private let indexes: Arena.List<RecordIndex>
-    /// It keeps `indexes`, which no fork needs.
+    /// This arena holds only the list `indexes`, which no fork needs.
     private let ownArena: Arena
     @exclusivity(unchecked) private var counts = CacheSize()
 
     @exclusivity(unchecked) private var generation: UInt64
-    /// What is older belongs to other layers too.
+    /// Records and indexes of earlier generations belong to other layers too.
     private let firstGeneration: UInt64
     /// Records from this generation on change in place.
     @exclusivity(unchecked) private var firstWritable: UInt64
@@ -65,7 +65,7 @@ final class RecordLayer: @unchecked Sendable {
         firstWritable = 1
     }
 
-    /// A fork. It keeps the savepoints.
+    /// Makes a fork, which keeps the other layer's savepoints.
     init(forking other: RecordLayer) {
         other.hasForks.store(true, ordering: .releasing)
         var own = Arena()
@@ -80,7 +80,7 @@ final class RecordLayer: @unchecked Sendable {
         firstWritable = generation
     }
 
-    /// It must not change then, even if only one state has it.
+    /// A layer that has been forked must not change, even if only one state refers to it.
     var isForked: Bool { hasForks.load(ordering: .acquiring) }
 
     var size: CacheSize {
@@ -116,7 +116,7 @@ final class RecordLayer: @unchecked Sendable {
         }
     }
 
-    /// The record, or a copy that has taken its place, which may change in place until the next savepoint or fork.
+    /// Returns the record, or a copy that replaces it. The result may change in place until the next savepoint or fork.
     @inline(__always)
     func writable(_ record: Arena.Box<CachedRecord>) -> Arena.Box<CachedRecord> {
         record.value.generation >= firstWritable ? record : replaceByCopy(record)

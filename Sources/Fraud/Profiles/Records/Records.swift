@@ -1,17 +1,18 @@
 public import Basics
 public import RecordStore
 
-/// The part of the state that grows with the business: a map from keys to records, on disk, with the latest changes in memory.
+/// The part of the state that grows with the business: a map from keys to records, on disk, with the latest changes in
+/// memory.
 ///
 /// It is a value. What a key holds depends only on the changes that were made, never on where the record is. A read
-/// looks into these places, and takes the first that has the key:
+/// searches these layers in order, and uses the first that has the key:
 ///
-/// 1. The young layer, which takes all changes, and what was fetched for them.
+/// 1. The young layer, which receives all changes, and what was fetched for them.
 /// 2. The sealed layer, which is on its way to the store.
 /// 3. A view of the store, as it was after the last write.
 ///
-/// A copy is cheap, and another thread can read or change it: see `RecordLayer`. Only one of the copies may go on writing to
-/// the store. Without a `RecordStorage` all records stay in the young layer.
+/// A copy is cheap, and another thread can read or change it: see `RecordLayer`. Only one of the copies may go on
+/// writing to the store. Without a `RecordStorage` all records stay in the young layer.
 public struct Records: Sendable {
     private var young = RecordLayer.empty
     private var sealed: RecordLayer?
@@ -24,10 +25,10 @@ public struct Records: Sendable {
     /// The log's time, which dates changes for `RecordShard.changedKeys`. With zero, no such journal is kept.
     public var clock: Int64 = 0
 
-    /// No records. The store is made when it is first needed.
+    /// Makes an empty map. The store is created when it is first needed.
     public init(in storage: RecordStorage? = nil) { self.init(StoredRecords(emptyIn: storage)) }
 
-    /// The records of a store that others have written.
+    /// Opens the records of an existing store.
     public init(opening store: any KeyValueStore, in storage: RecordStorage) throws {
         self.init(try StoredRecords(opening: store, in: storage))
     }
@@ -87,8 +88,8 @@ public struct Records: Sendable {
         withExtendedLifetime(ahead) {}
     }
 
-    /// Adds the key with what the sealed layer or the fetched one has. If only the store may have it, the record is left
-    /// empty and is added to `unread`.
+    /// Adds the key with what the sealed layer or the fetched one has. If only the store may have it, the record is
+    /// left empty and is added to `unread`.
     private func addToYoung(
         _ key: RecordKey, ahead: RecordLayer?, unread: inout [Arena.Box<CachedRecord>]
     ) -> Arena.Box<CachedRecord> {
@@ -102,13 +103,13 @@ public struct Records: Sendable {
         return added
     }
 
-    /// One shard as it is now. It keeps the layers in memory until it is first read.
+    /// Returns a view of one shard as it is now. The view keeps the layers in memory until it is first read.
     public subscript(shard index: Int) -> RecordShard {
         let layers = [young, sealed].compactMap { $0 }
         return RecordShard(index: index, erasures: erasures[index], stored: stored) { layers.changes(inShard: index) }
     }
 
-    /// Equal for equal records. Costs as much as has changed since the last write.
+    /// Equal records have equal summaries. The cost grows with the changes since the last write.
     public var summaries: [ShardSummary] { (0..<RecordKey.shardCount).map { self[shard: $0].summary } }
 
     // MARK: Changing
@@ -141,13 +142,14 @@ public struct Records: Sendable {
         if !isKnownUniquelyReferenced(&young) || young.isForked { young = RecordLayer(forking: young) }
     }
 
-    /// The content of a record whose kind has a format of its own. No bytes are no record.
+    /// The content of a record whose kind has a format of its own. An absent record reads as empty, and empty content
+    /// removes the record.
     public subscript(bytes key: RecordKey) -> [UInt8] {
         get { read(key) { $0.bytes.withUnsafeBytes { Array($0) } } }
         set { update(key) { record, arena in newValue.withUnsafeBytes { record.bytes.replace(by: $0, in: &arena) } } }
     }
 
-    /// Nil without a record. Malformed bytes are a failed read.
+    /// Returns nil if there is no record. Malformed bytes count as a failed read of the store.
     public func decoded<Value: ByteCodable>(_ key: RecordKey) -> Value? {
         let bytes = self[bytes: key]
         do {
@@ -158,7 +160,7 @@ public struct Records: Sendable {
         }
     }
 
-    /// Replaces a whole record by bytes from `RecordShard.scan`. No bytes remove it.
+    /// Replaces a whole record by bytes from `RecordShard.scan`. Empty bytes remove the record.
     public mutating func replace(_ key: RecordKey, by encoded: UnsafeRawBufferPointer) throws(MalformedBytes) {
         ownYoungLayer()
         let record = try StateRecord(decoding: encoded, in: &young.arena)
@@ -173,10 +175,11 @@ public struct Records: Sendable {
         cached.value.isErased = true
     }
 
-    /// An erasure has changed this record, so no copy of its shard's past may stay.
+    /// Records that an erasure has changed this record, so that no copy of its shard's past is kept.
     public mutating func noteErasure(of key: RecordKey) { erasures[key.shard] &+= 1 }
 
-    /// For records that were copied from those with these summaries. False, without a change, if they differ.
+    /// Checks copied records against the summaries of their source, and takes over its counts of erasures. Returns
+    /// false, without a change, if the records differ.
     public mutating func adopt(_ expected: [ShardSummary]) -> Bool {
         guard summaries.elementsEqual(expected, by: { $0.hasSameRecords(as: $1) }) else { return false }
         erasures = expected.map(\.erasures)
@@ -213,7 +216,8 @@ public struct Records: Sendable {
     public var hasStorage: Bool { stored.storage != nil }
     public var cachedBytes: Int { young.size.bytes + (sealed?.size.bytes ?? 0) }
 
-    /// Whether the young layer must be sealed. It has half of the cache, and the one that is being written has the rest.
+    /// Whether the young layer must be sealed. It has half of the cache, and the one that is being written has the
+    /// rest.
     public var isFull: Bool { stored.storage.map { (young.size + young.size).exceeds($0.cacheSize) } ?? false }
 
     package var isHalfFull: Bool {
@@ -234,7 +238,8 @@ public struct Records: Sendable {
         ) { [layer].changes(inShard: $0) }
     }
 
-    /// Goes on from a write that has succeeded. To be called regularly.
+    /// Drops the sealed layer once its write has succeeded, and reads from the new view of the store. Call it
+    /// regularly.
     package mutating func settle() {
         guard let written = pendingWrite?.result else { return }
         fromStore = DecodedRecords(written)
@@ -251,7 +256,7 @@ public struct Records: Sendable {
         settle()
     }
 
-    /// Keeps a replay within its cache. To be called between events. Also throws if a record could not be read.
+    /// Keeps a replay within its cache. Call it between events. It also throws if a record could not be read.
     public mutating func flushIfFull() throws {
         try stored.storage?.check()
         if isFull { try flush() } else { settle() }

@@ -5,17 +5,22 @@ import RecordStore
 /// All that the state knows of one key: its profile, and its cells in every counter. So a payment costs one read and
 /// one write for each of its keys, however many counters there are. An empty record is the same as none.
 ///
-/// The parts are in an `Arena`, so a record must not leave the closure to which `Records` shows it.
+/// The parts are in an `Arena`, so a record must not leave the closure to which `Records` passes it.
 struct StateRecord: BitwiseCopyable, Sendable {
     /// A payment adds a few cells to most records that it changes.
     private static let spareCells = 6
+    /// A prefetch fetches at most this many cells and bytes, so that a long record does not fill the processor's cache.
+    private static let prefetchedCells = 48
+    private static let prefetchedBytes = 64
+    /// The capacity that is reserved to encode an account.
+    private static let usualAccountBytes = 256
 
     var user: Arena.Box<UserState>?
     var merchant: Arena.Box<MerchantState>?
     var origin: Arena.Box<OriginProfile>?
-    /// Sorted by counter, group and slot.
+    /// The cells are sorted by counter, group and slot.
     var cells = Arena.List<StoredCell>()
-    /// For the kinds that have a format of their own.
+    /// The content of a record whose kind has a format of its own.
     var bytes = Arena.List<UInt8>()
     /// An account has lists of any length, and few businesses send any. So it stays encoded.
     private var accountBytes = Arena.List<UInt8>()
@@ -44,19 +49,19 @@ struct StateRecord: BitwiseCopyable, Sendable {
     }
 
     mutating func setAccount(_ account: AccountProfile, in arena: inout Arena) {
-        var writer = ByteWriter(reservingCapacity: 256)
+        var writer = ByteWriter(reservingCapacity: Self.usualAccountBytes)
         account.encode(into: &writer)
         writer.bytes.withUnsafeBytes { accountBytes.replace(by: $0, in: &arena) }
     }
 
-    /// Has the processor fetch its parts.
+    /// Prefetches the record's parts into the processor's cache.
     @inline(__always)
     func prefetch() {
         user?.prefetch()
         merchant?.prefetch()
         origin?.prefetch()
-        cells.prefetch(0..<min(cells.count, 48))
-        bytes.prefetch(0..<min(bytes.count, 64))
+        cells.prefetch(0..<min(cells.count, Self.prefetchedCells))
+        bytes.prefetch(0..<min(bytes.count, Self.prefetchedBytes))
     }
 }
 
@@ -70,7 +75,8 @@ extension Arena.List<UInt8> {
     }
 }
 
-/// A byte that says which parts follow, and those parts. An empty record has no bytes at all.
+/// A record is encoded as a byte that says which parts follow, and then those parts. An empty record has no bytes at
+/// all.
 extension StateRecord {
     private struct Parts: OptionSet {
         let rawValue: UInt8
@@ -83,9 +89,13 @@ extension StateRecord {
         static let account = Parts(rawValue: 32)
     }
 
+    /// This many bytes suffice for an origin's profile and for the counts and flags of all parts.
+    private static let maximumFixedBytes = 384
+
     /// No profile is larger encoded than in memory, but for a few counts and flags.
     var maximumByteCount: Int {
-        var count = 384 + StoredCell.maximumByteCount * cells.count + bytes.count + accountBytes.count
+        var count =
+            Self.maximumFixedBytes + StoredCell.maximumByteCount * cells.count + bytes.count + accountBytes.count
         if user != nil { count += MemoryLayout<UserState>.size }
         if merchant != nil { count += MemoryLayout<MerchantState>.size }
         return count
@@ -129,7 +139,7 @@ extension StateRecord {
         try reader.expectEnd()
     }
 
-    /// Shows a record that is in no `Records`.
+    /// Decodes a record that is in no `Records`, and passes it to `body`.
     static func read<Result>(_ encoded: UnsafeRawBufferPointer, _ body: (StateRecord) -> Result) throws(MalformedBytes)
         -> Result
     {

@@ -4,7 +4,7 @@ import Events
 struct Habits: BitwiseCopyable, Sendable {
     struct Country: BitwiseCopyable, Sendable {
         var tag: UInt16
-        /// The latest payment there.
+        /// The time of the latest payment in this country.
         var at: Int64
     }
 
@@ -14,24 +14,43 @@ struct Habits: BitwiseCopyable, Sendable {
     }
 
     struct Currency: BitwiseCopyable, Sendable {
+        /// No currency has more digits after the decimal point.
+        static let maximumExponent: UInt8 = 4
+
         var tag: UInt32
         var exponent: UInt8
     }
 
     /// In the robust estimates each new payment has at least the weight 1 / `memory`.
     static let memory: Int64 = 100
+    /// Smaller amounts count as one cent in a divisor or a logarithm, which keeps the result finite.
+    static let minimumEuros = 0.01
+    /// Ratios are capped, so that they stay finite.
+    static let maximumRatio = 1e9
+    /// The deviation of log2(euros) after a customer's first payment.
+    private static let initialDeviation = 0.5
+    /// A smaller deviation counts as this one. Otherwise any change would be extreme after a row of equal amounts.
+    static let minimumDeviation = 0.1
+    /// An amount moves the estimates of the logarithm as if it were at most this many deviations from the mean.
+    static let maximumDeviations = 3.0
+    /// `hours` divides the day into this many slots of `hoursPerSlot`.
+    static let hourSlots = 8
+    static let hoursPerSlot = 3
+    /// When a slot of `hours` reaches this count, all slots are halved, so older payments count less.
+    static let hourCountLimit: UInt16 = 256
 
-    /// The payments that have a part in them.
+    /// The number of payments that have a part in the habits.
     var count: Int64 = 0
-    /// `learn` explains the robust estimates.
+    /// These are robust estimates: see `learn`.
     var meanEuros = 0.0
     var meanLog = 0.0
     var deviationLog = 0.0
     var largestEuros = 0.0
+    /// There is a bit for each channel that the customer has used.
     var channels: UInt8 = 0
-    /// Payments in each three hours of the day. All counts are halved when one is full.
+    /// The payments in each three hours of the day.
     var hours = InlineArray<8, UInt16>(repeating: 0)
-    /// The last used merchant is the last element; likewise below.
+    /// In these four lists, the most recently used element is the last.
     var merchants = BoundedList<32, UInt32>(filler: 0)
     var countries = BoundedList<6, Country>(filler: Country(tag: 0, at: 0))
     var devices = BoundedList<8, Device>(filler: Device(key: 0, firstAt: 0))
@@ -44,7 +63,7 @@ struct Habits: BitwiseCopyable, Sendable {
     @inline(__always)
     func ratio(euros: Double) -> Double? {
         guard count > 0 else { return nil }
-        return min(euros / max(meanEuros, 0.01), 1e9)
+        return min(euros / max(meanEuros, Self.minimumEuros), Self.maximumRatio)
     }
 
     @inline(__always)
@@ -63,30 +82,33 @@ struct Habits: BitwiseCopyable, Sendable {
         attempt.set(Attempt.isNewCountry, isComparable && countries.firstIndex { $0.tag == country } == nil)
     }
 
-    /// An attempt has gone through.
+    /// Adds an attempt that counts as a habit.
     ///
     /// The estimates are robust against frauds: amounts above `UserProfile.highRatio` times the mean are clamped to
     /// that, and their logarithms to three deviations.
     ///
-    /// - Parameter euros: the amount in double precision, which versions before 0.4 learn.
+    /// - Parameter euros: the amount in double precision. Stored attempts without a course were learned with that, so
+    ///   their corrections pass it.
     mutating func learn(_ attempt: Attempt, euros: Double? = nil) {
         let mark = attempt.merchant
         let known = merchants.firstIndex { $0 == mark }
         if let known { merchants.moveToEnd(known) } else { merchants.appendDroppingFirst(mark) }
-        foldAmount(euros ?? Double(attempt.euros))
-        foldHour(Moment(attempt.at).hourOfDay)
-        foldTags(attempt)
+        addAmount(euros ?? Double(attempt.euros))
+        countHour(Moment(attempt.at).hourOfDay)
+        recordTags(attempt)
         channels |= 1 << attempt.channel
     }
 
+    /// Takes an amount out of the estimates.
+    ///
     /// - Parameter rest: the other amounts that are still known.
-    mutating func unfoldAmount(_ euros: Double, rest: [Double]) {
+    mutating func removeAmount(_ euros: Double, rest: [Double]) {
         // With all amounts at hand the estimates begin again. Otherwise they take a step back.
         guard count - 1 > rest.count else {
             count = 0
             meanEuros = 0
             largestEuros = 0
-            for amount in rest { foldAmount(amount) }
+            for amount in rest { addAmount(amount) }
             if count == 0 { self = Habits(meanLog: meanLog, deviationLog: deviationLog, devices: devices) }
             return
         }
@@ -94,35 +116,35 @@ struct Habits: BitwiseCopyable, Sendable {
         move(toward: euros, weight: -1 / Double(min(count, Self.memory)))
     }
 
-    private mutating func foldAmount(_ euros: Double) {
+    private mutating func addAmount(_ euros: Double) {
         move(toward: euros, weight: 1 / Double(min(count + 1, Self.memory)))
         largestEuros = max(largestEuros, euros)
         count += 1
     }
 
     private mutating func move(toward euros: Double, weight: Double) {
-        let isSettled = count >= UserProfile.highMinimumHistory
-        let bounded = isSettled ? min(euros, UserProfile.highRatio * max(meanEuros, 0.01)) : euros
+        let isRobust = count >= UserProfile.highMinimumHistory
+        let bounded = isRobust ? min(euros, UserProfile.highRatio * max(meanEuros, Self.minimumEuros)) : euros
         meanEuros = max(meanEuros + (bounded - meanEuros) * weight, 0)
-        let log = Mathematics.log2(max(euros, 0.01))
+        let log = Mathematics.log2(max(euros, Self.minimumEuros))
         guard count > 0 else {
             meanLog = log
-            deviationLog = 0.5
+            deviationLog = Self.initialDeviation
             return
         }
-        let reach = isSettled ? 3 * max(deviationLog, 0.1) : .infinity
+        let reach = isRobust ? Self.maximumDeviations * max(deviationLog, Self.minimumDeviation) : .infinity
         let distance = min(max(log - meanLog, -reach), reach)
         meanLog += distance * weight
         deviationLog = max(deviationLog + (distance.magnitude - deviationLog) * weight, 0)
     }
 
-    private mutating func foldHour(_ hour: Int) {
-        hours[hour / 3] += 1
-        guard hours[hour / 3] >= 256 else { return }
-        for slot in 0..<8 { hours[slot] /= 2 }
+    private mutating func countHour(_ hour: Int) {
+        hours[hour / Self.hoursPerSlot] += 1
+        guard hours[hour / Self.hoursPerSlot] >= Self.hourCountLimit else { return }
+        for slot in 0..<Self.hourSlots { hours[slot] /= 2 }
     }
 
-    private mutating func foldTags(_ attempt: Attempt) {
+    private mutating func recordTags(_ attempt: Attempt) {
         let at = attempt.at
         let currency = attempt.currency.tag
         if let known = currencies.firstIndex(where: { $0.tag == currency }) {
@@ -133,12 +155,13 @@ struct Habits: BitwiseCopyable, Sendable {
         if attempt.country != CountryTag.unknown.rawValue {
             let tag = attempt.country
             if let known = countries.firstIndex(where: { $0.tag == tag }) {
-                // Sorted by time, because a payment that arrives late is not the user's latest place.
+                // The list is sorted by time, because a payment that arrives late does not show the user's latest
+                // country.
                 let time = max(countries[known].at, at)
                 countries.remove(at: known)
-                foldCountry(Country(tag: tag, at: time))
+                insertCountry(Country(tag: tag, at: time))
             } else {
-                foldCountry(Country(tag: tag, at: at))
+                insertCountry(Country(tag: tag, at: at))
             }
         }
         guard attempt.device != 0 else { return }
@@ -151,7 +174,7 @@ struct Habits: BitwiseCopyable, Sendable {
     }
 
     /// Keeps the countries sorted by their latest payments, and forgets the oldest of seven.
-    private mutating func foldCountry(_ country: Country) {
+    private mutating func insertCountry(_ country: Country) {
         var position = countries.count
         while position > 0, countries[position - 1].at > country.at { position -= 1 }
         guard position > 0 || !countries.isFull else { return }

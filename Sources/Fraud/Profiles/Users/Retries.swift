@@ -2,16 +2,16 @@ import Events
 
 /// A customer's failed attempts before a payment.
 ///
-/// People who are declined try again, often many times. To a model that looks like a spree with a stolen card. So models
-/// see an order once: an attempt is left out if it was declined, or its challenge was not passed, and the same order
-/// followed. Rules see every attempt, and both see how many failed.
+/// People who are declined try again, often many times. To a model that looks like a spree with a stolen card. So
+/// models see an order once: an attempt is left out if it was declined, or its challenge was not passed, and the same
+/// order followed. Rules see every attempt, and both see how many failed.
 struct Retries {
     /// The positions in `recent` of the attempts that were repeated, a bit for each.
     private var repeated: UInt32 = 0
     /// The failed attempts of the present order.
     private var count: Float = 0
     private var declinesOfHour: Float = 0
-    /// Other orders of 24 hours that ended with a decline.
+    /// The other orders of the last 24 hours that ended with a decline.
     private var declinedOrders: Float = 0
     private(set) var stoppedInHour: UInt8 = 0
 
@@ -20,7 +20,7 @@ struct Retries {
     /// - Parameter earlier: the attempts up to the time of the event.
     init(_ earlier: UnsafeBufferPointer<Attempt>, before event: borrowing PaymentEvent) {
         let present = event.kind == .payment ? Attempt(event) : nil
-        // The attempts that lead to the present one, a bit for each.
+        // These are the attempts that lead to the present one, with a bit for each.
         var chain: UInt32 = 0
         for position in earlier.indices.reversed() {
             let attempt = earlier[position]
@@ -62,17 +62,19 @@ struct Retries {
 }
 
 extension Attempt {
-    /// Whether it is the same order again: within a day, at the same merchant, and for about the same amount. Another
-    /// way to pay may have another fee.
+    /// The amounts of one order may differ by this factor, because another way to pay may have another fee.
+    private static let maximumRetryRatio: Float = 1.25
+
+    /// Whether this is the same order again: within a day, at the same merchant, and for about the same amount.
     fileprivate func repeats(_ earlier: Attempt) -> Bool {
         merchant == earlier.merchant && at - earlier.at < Limits.dayMicroseconds
-            && max(euros, earlier.euros) <= 1.25 * min(euros, earlier.euros)
+            && max(euros, earlier.euros) <= Self.maximumRetryRatio * min(euros, earlier.euros)
     }
 }
 
 extension UserState {
     func retries(before event: borrowing PaymentEvent) -> Retries {
-        let end = place(of: event.occurredAtMicroseconds)
+        let end = insertionPosition(at: event.occurredAtMicroseconds)
         return recent.withElements { Retries(UnsafeBufferPointer(rebasing: $0[..<end]), before: event) }
     }
 }

@@ -2,19 +2,22 @@ public import Basics
 public import Events
 import RecordStore
 
-/// Statistics of a user's payments, folded in log order.
+/// Statistics of a user's payments, applied in log order.
 ///
 /// Equal events in equal order give identical profiles on every node, because the code uses only additions,
 /// multiplications and divisions of IEEE 754 numbers in a fixed order. Payments may arrive out of order.
 ///
-/// A profile takes `byteCount` bytes (2.9 KB).
-/// It holds the last 32 payments by their own time, 32 days of
-/// counts and sums, 32 merchants, 8 devices, 6 countries, 4 currencies, 8 times of known frauds and the last 32 tokens.
+/// A profile takes `byteCount` bytes (2.9 KB). It holds the last 32 payments by their own time, 32 days of counts and
+/// sums, 32 merchants, 8 devices, 6 countries, 4 currencies, 8 times of known frauds and the last 32 tokens.
 /// `HourOverflow` has what the last 32 leave out of an hour. Longer windows use the daily counts.
 public struct UserProfile: Sendable {
     public static let maximumRecent = 32
     public static let maximumMerchants = 32
     public static let maximumCurrencies = 4
+    static let maximumCountries = 6
+    static let maximumDevices = 8
+    static let maximumFrauds = 8
+    static let maximumCards = 8
 
     /// A payment of at least this many times the robust mean is high, from `highMinimumHistory` earlier payments on.
     public static let highRatio = Limits.highRatio
@@ -52,7 +55,7 @@ public struct UserProfile: Sendable {
     public var largestEuros: Double { state.habits.largestEuros }
     /// The last tokens, in order of arrival.
     public var sequence: TokenSequence { state.sequence }
-    /// The last used country is the last element; likewise below.
+    /// In this list and the next, the most recently used element is the last.
     public var countries: [CountryTag] {
         (0..<state.habits.countries.count).map { CountryTag(rawValue: state.habits.countries[$0].tag) }
     }
@@ -74,18 +77,22 @@ extension UserProfile: Equatable {
 }
 
 extension UserProfile: ByteCodable {
-    /// Fixed numbers first, then the lists with their counts. Equal profiles give equal bytes.
+    /// Writes the fixed numbers first, then the lists with their counts. Equal profiles give equal bytes.
     public func encode(into writer: inout ByteWriter) {
         ProfileWriter.append(to: &writer, atMost: Self.byteCount) { state.encode(into: &$0) }
     }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) { self.init(try UserState(from: &reader)) }
 
-    /// Bytes of an empty profile.
-    public static let minimumByteCount = 93 + UserDays.byteCount + TokenSequence.minimumByteCount
+    /// An empty profile has this many bytes beside its days and tokens.
+    private static let fixedByteCount = 93
+    /// The capacity that is reserved to encode a profile.
+    private static let usualByteCount = 2048
+    /// The bytes of an empty profile.
+    public static let minimumByteCount = fixedByteCount + UserDays.byteCount + TokenSequence.minimumByteCount
 
     var encoded: [UInt8] {
-        var writer = ByteWriter(reservingCapacity: 2048)
+        var writer = ByteWriter(reservingCapacity: Self.usualByteCount)
         encode(into: &writer)
         return writer.bytes
     }

@@ -1,18 +1,19 @@
 import Events
 import RecordStore
 
-/// A customer's latest cards, from version 0.5 on. An account that collects stolen cards brings a new one for each order.
+/// Keeps a customer's latest cards. An account that collects stolen cards brings a new one for each order.
 extension UserState {
     struct Card: BitwiseCopyable, Sendable {
-        /// A part of its key.
+        /// The lower 32 bits of the card's key.
         var mark: UInt32 = 0
         /// The hour of its latest attempt, counted from 1970.
         var hour: Int32 = 0
     }
 
+    /// A card counts for a week after its latest attempt.
     private static let cardHours: Int32 = 7 * 24
 
-    mutating func foldCard(of event: borrowing PaymentEvent) {
+    mutating func recordCard(of event: borrowing PaymentEvent) {
         guard var card = Card(event) else { return }
         if let known = cards.firstIndex(where: { $0.mark == card.mark }) {
             card.hour = max(card.hour, cards[known].hour)
@@ -31,7 +32,7 @@ extension UserState {
 }
 
 extension UserState.Card {
-    /// Nil unless the event is a payment with a card.
+    /// Returns nil unless the event is a payment with a card.
     init?(_ event: borrowing PaymentEvent) {
         guard event.kind == .payment, let key = event.key(of: .card) else { return nil }
         self.init(mark: UInt32(truncatingIfNeeded: key.high), hour: Moment(event.occurredAtMicroseconds).hour)

@@ -2,9 +2,11 @@ import Basics
 import Events
 import RecordStore
 
-/// The bytes of a `UserProfile`. The highest bit of the number of gaps says that the additions of version 0.4 follow
-/// the days.
+/// The bytes of a `UserProfile`.
 extension UserState {
+    /// No payment has a larger amount in euros.
+    private static let maximumStoredEuros: Float = 1e17
+    /// If this bit is set in the number of gaps, the attempts' courses follow the days. Stored profiles may lack them.
     private static let hasCourses: UInt8 = 128
     /// The bits of the byte after the courses, which says what else follows.
     private static let hasSettled: UInt8 = 1
@@ -17,7 +19,7 @@ extension UserState {
         writer.write(lastAt)
         habits.encodeAmounts(into: &writer)
         writer.write(meanGapLog)
-        writer.write(UInt8(gapCount) | (knowsCourses ? Self.hasCourses : 0))
+        writer.write(UInt8(gapCount) | (tracksCourses ? Self.hasCourses : 0))
         habits.encodeChannelsAndHours(into: &writer)
         writer.write(UInt8(recent.count))
         recent.withElements { attempts in
@@ -31,7 +33,7 @@ extension UserState {
         writer.write(UInt8(frauds.count))
         for position in 0..<frauds.count { writer.write(frauds[position]) }
         days.encode(into: &writer)
-        if knowsCourses { encodeCourses(into: &writer) }
+        if tracksCourses { encodeCourses(into: &writer) }
         writer.write(sequence.count)
         writer.write(sequence.digest)
         sequence.withStoredTokens { writer.append($0) }
@@ -45,7 +47,7 @@ extension UserState {
         meanGapLog = try reader.readNumber(notBelow: 0)
         let gaps = try reader.read(UInt8.self)
         gapCount = Int64(gaps & ~Self.hasCourses)
-        knowsCourses = gaps & Self.hasCourses != 0
+        tracksCourses = gaps & Self.hasCourses != 0
         try habits.decodeChannelsAndHours(from: &reader)
         for _ in 0..<(try reader.readCount(atMost: UserProfile.maximumRecent)) {
             var attempt = Attempt()
@@ -54,16 +56,18 @@ extension UserState {
                 throw MalformedBytes(offset: reader.offset - 8, reason: "payments out of order")
             }
             attempt.euros = try reader.readAmount()
-            guard attempt.euros <= 1e17 else {
+            guard attempt.euros <= Self.maximumStoredEuros else {
                 throw MalformedBytes(offset: reader.offset - 4, reason: "an amount that no payment has")
             }
             attempt.merchantAndFlags = try reader.read()
             recent.appendDroppingFirst(attempt)
         }
         try habits.decodeLists(from: &reader)
-        for _ in 0..<(try reader.readCount(atMost: 8)) { frauds.appendDroppingFirst(try reader.readTime()) }
+        for _ in 0..<(try reader.readCount(atMost: UserProfile.maximumFrauds)) {
+            frauds.appendDroppingFirst(try reader.readTime())
+        }
         days = try UserDays(from: &reader)
-        if knowsCourses { try decodeCourses(from: &reader) }
+        if tracksCourses { try decodeCourses(from: &reader) }
         sequence = try TokenSequence(from: &reader)
     }
 
@@ -108,12 +112,13 @@ extension UserState {
             attempt.device = try reader.read()
             attempt.currencyAndChannel = try reader.read()
             attempt.country = try reader.read()
-            attempt.marks = Attempt.Marks(rawValue: UInt8(try reader.readCount(atMost: 3)))
+            let allMarks: Attempt.Marks = [.explainsFraud, .clearsCustomer]
+            attempt.marks = Attempt.Marks(rawValue: UInt8(try reader.readCount(atMost: Int(allMarks.rawValue))))
             recent[position] = attempt
         }
         let parts = UInt8(try reader.readCount(atMost: Int(Self.hasSettled | Self.hasCards | Self.hasRefunds)))
         if parts & Self.hasCards != 0 {
-            for _ in 0..<(try reader.readCount(atMost: 8)) {
+            for _ in 0..<(try reader.readCount(atMost: UserProfile.maximumCards)) {
                 cards.appendDroppingFirst(try Card(mark: reader.read(), hour: reader.read()))
             }
         }
@@ -144,14 +149,14 @@ extension Habits {
 
     fileprivate func encodeChannelsAndHours(into writer: inout ProfileWriter) {
         writer.write(channels)
-        for slot in 0..<8 { writer.write(hours[slot]) }
+        for slot in 0..<Self.hourSlots { writer.write(hours[slot]) }
     }
 
     fileprivate mutating func decodeChannelsAndHours(from reader: inout ByteReader) throws(MalformedBytes) {
         channels = try reader.read()
-        for slot in 0..<8 {
+        for slot in 0..<Self.hourSlots {
             hours[slot] = try reader.read()
-            guard hours[slot] < 256 else {
+            guard hours[slot] < Self.hourCountLimit else {
                 throw MalformedBytes(offset: reader.offset - 2, reason: "an hour's count is out of range")
             }
         }
@@ -181,27 +186,29 @@ extension Habits {
         for _ in 0..<(try reader.readCount(atMost: UserProfile.maximumMerchants)) {
             merchants.appendDroppingFirst(try reader.read())
         }
-        for _ in 0..<(try reader.readCount(atMost: 6)) {
+        for _ in 0..<(try reader.readCount(atMost: UserProfile.maximumCountries)) {
             let tag = try reader.read(UInt16.self)
             countries.appendDroppingFirst(Country(tag: tag, at: try reader.readTime()))
         }
-        for _ in 0..<(try reader.readCount(atMost: 8)) {
+        for _ in 0..<(try reader.readCount(atMost: UserProfile.maximumDevices)) {
             let key = try reader.read(UInt64.self)
             devices.appendDroppingFirst(Device(key: key, firstAt: try reader.readTime()))
         }
         for _ in 0..<(try reader.readCount(atMost: UserProfile.maximumCurrencies)) {
             let tag = try reader.read(UInt32.self)
-            currencies.appendDroppingFirst(Currency(tag: tag, exponent: min(try reader.read(UInt8.self), 4)))
+            let exponent = min(try reader.read(UInt8.self), Currency.maximumExponent)
+            currencies.appendDroppingFirst(Currency(tag: tag, exponent: exponent))
         }
     }
 }
 
 extension UserDays {
-    static let byteCount = 4 + 32 * 7
+    /// The latest day takes 4 bytes, and each day's count, high payments and sum take 7.
+    static let byteCount = 4 + Int(length) * 7
 
     func encode(into writer: inout ProfileWriter) {
         writer.write(latest)
-        for slot in 0..<32 {
+        for slot in 0..<Int(Self.length) {
             writer.write(counts[slot])
             writer.write(highs[slot])
             writer.write(sums[slot])
@@ -211,7 +218,7 @@ extension UserDays {
     init(from reader: inout ByteReader) throws(MalformedBytes) {
         self.init()
         latest = try reader.readDay()
-        for slot in 0..<32 {
+        for slot in 0..<Int(Self.length) {
             counts[slot] = try reader.read()
             highs[slot] = try reader.read()
             sums[slot] = try reader.readAmount()

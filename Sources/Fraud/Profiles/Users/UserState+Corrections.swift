@@ -1,11 +1,11 @@
 import Events
 
-/// Corrects the habits roughly, for a payment that can't be learned again: one before the last 32, or one that a
-/// version before 0.4 has folded.
+/// Corrects the habits roughly for a payment that can't be learned again. That is a payment before the last 32, or a
+/// stored attempt without a course.
 extension UserState {
-    /// The payment's place in `recent`, if it is there as a mere attempt or as a part of the habits.
+    /// The payment's position in `recent`, if it is there without a course and `isMereAttempt` matches its flag.
     @inline(__always)
-    func place(of event: PaymentEvent, isMereAttempt: Bool) -> Int? {
+    func positionWithoutCourse(of event: PaymentEvent, isMereAttempt: Bool) -> Int? {
         let wanted = Attempt(event)
         return recent.withElements { attempts in
             attempts.lastIndex { $0.course == nil && $0.isSame(as: wanted) && $0.isHabit != isMereAttempt }
@@ -13,25 +13,28 @@ extension UserState {
     }
 
     mutating func learn(_ event: PaymentEvent) {
-        if let place = place(of: event, isMereAttempt: true) { recent[place].set(Attempt.isMereAttempt, false) }
+        if let position = positionWithoutCourse(of: event, isMereAttempt: true) {
+            recent[position].set(Attempt.isMereAttempt, false)
+        }
         habits.learn(Attempt(event), euros: event.amountEuros)
     }
 
-    /// A payment has turned out to be declined or fraud. Its amount, and a device, country or merchant that it has
-    /// brought, are not usual after all. For a payment before the last 32 only the device and a record amount go.
+    /// Takes out a payment that has turned out to be declined or fraud. Its amount, and a device, country or merchant
+    /// that it has brought, are not usual after all. For a payment before the last 32, only the device and the largest
+    /// amount are corrected.
     mutating func unlearn(_ event: PaymentEvent) {
         let own = Attempt(event)
         if let known = habits.devices.firstIndex(where: { $0.key == own.device && $0.firstAt == own.at }) {
             habits.devices.remove(at: known)
         }
-        if let place = place(of: event, isMereAttempt: false) {
-            let attempt = recent[place]
-            recent[place].set(Attempt.isMereAttempt, true)
+        if let position = positionWithoutCourse(of: event, isMereAttempt: false) {
+            let attempt = recent[position]
+            recent[position].set(Attempt.isMereAttempt, true)
             let merchant = habits.merchants.firstIndex { $0 == own.merchant }
             let country = habits.countries.firstIndex { $0.tag == own.country }
             if attempt.has(Attempt.isNewMerchant), let merchant { habits.merchants.remove(at: merchant) }
             if attempt.has(Attempt.isNewCountry), let country { habits.countries.remove(at: country) }
-            habits.unfoldAmount(event.amountEuros, rest: recentAmounts)
+            habits.removeAmount(event.amountEuros, rest: recentAmounts)
         }
         if own.euros == Float(habits.largestEuros) { habits.largestEuros = recentAmounts.reduce(habits.meanEuros, max) }
     }

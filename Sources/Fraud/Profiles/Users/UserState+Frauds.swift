@@ -1,9 +1,9 @@
 import Events
 
-/// Which known frauds count against the customer, from version 0.5 on.
+/// Which known frauds count against the customer.
 ///
-/// A label says that a payment was fraud, but not whether the account's holder is the thief or the victim. Victims go on
-/// paying, so a fraud does not count where the evidence points to one:
+/// A label says that a payment was fraud, but not whether the account's holder is the thief or the victim. Victims go
+/// on paying, so a fraud does not count where the evidence points to one:
 ///
 /// - It came from a device or a country that was new to the account.
 /// - It concerns another merchant than today's, and the account is old or the fraud was no order.

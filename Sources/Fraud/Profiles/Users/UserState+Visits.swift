@@ -1,6 +1,6 @@
 import Events
 
-/// What a customer's past says about a payment, from version 0.5 on. The default is that of an unknown customer.
+/// What a customer's past says about a payment. The default is that of an unknown customer.
 struct Visit {
     enum Acquaintance {
         /// The customer's first attempt at this merchant.
@@ -13,9 +13,10 @@ struct Visit {
     }
 
     var acquaintance = Acquaintance.first
-    /// A renewal, although it does not say so.
+    /// The payment looks like a renewal, although it is not marked as one.
     var paysAsBefore = false
-    /// From a device that the customer is not known to use, exactly the amount of the last payment to this merchant.
+    /// The amount is exactly that of the last payment to this merchant, and the device is not one that the customer is
+    /// known to use.
     var repeatsAmount = false
     /// The customer has used other devices, and this one for less than a day.
     var hasNewDevice = false
@@ -25,7 +26,10 @@ struct Visit {
 }
 
 extension UserState {
-    /// Only attempts before the event count, so that it gives the same for a payment and for its outcome.
+    /// A customer is established this many days after the first payment.
+    private static let establishedDays: Int64 = 7
+
+    /// Only attempts before the event count, so that a payment and its outcome get the same result.
     @inline(__always)
     func visit(of event: borrowing PaymentEvent) -> Visit {
         let time = event.occurredAtMicroseconds
@@ -33,7 +37,7 @@ extension UserState {
         var visit = Visit(customerSince: firstAt)
         let device = event.isMerchantInitiated ? 0 : event.deviceKey
         visit.hasNewDevice = habits.isNew(device: device, at: time)
-        visit.isEstablished = !visit.hasNewDevice && time - firstAt >= 7 * Limits.dayMicroseconds
+        visit.isEstablished = !visit.hasNewDevice && time - firstAt >= Self.establishedDays * Limits.dayMicroseconds
         guard event.kind == .payment else { return visit }
 
         let merchant = Self.merchantMark(event.merchantKey)
@@ -80,21 +84,30 @@ extension Habits {
 extension Attempt {
     /// A week, two weeks, a month, a quarter and a year, each with a day of leeway.
     private static let billingDays: [ClosedRange<Float>] = [6...8, 13...15, 27...32, 88...93, 364...367]
+    /// A payment that follows sooner is no renewal.
+    private static let minimumRenewalHours: Int64 = 20
+    /// A renewal's amount may differ by this share.
+    private static let renewalTolerance: Float = 0.02
+    /// A payment of at most this many euros may begin a trial, which a larger one then renews.
+    private static let maximumTrialEuros: Float = 1
 
-    /// Labels come too late to count here.
+    /// Whether the attempt went through and is old enough to be renewed. Labels come too late to count here.
     fileprivate func mayBeRenewed(at time: Int64) -> Bool {
-        time - at >= 20 * Limits.hourMicroseconds && (course.map { $0 == .wentThrough } ?? isHabit)
+        time - at >= Self.minimumRenewalHours * Limits.hourMicroseconds
+            && (course.map { $0 == .wentThrough } ?? isHabit)
     }
 
-    /// The merchant's server sends no device, or the same for everybody. A thief sends one too, and may well buy for the
-    /// usual amount.
+    /// Whether a payment of this amount renews the attempt.
+    ///
+    /// The merchant's server sends no device, or the same for everybody. A thief sends a device too, and may well buy
+    /// for the usual amount. So the same amount alone is enough only without a device.
     ///
     /// - Parameter isLatest: no later payment to this merchant went through.
     fileprivate func isRenewed(by amount: Float, at time: Int64, isLatest: Bool, hasDevice: Bool) -> Bool {
-        let isSameAmount = abs(amount - euros) <= 0.02 * euros
+        let isSameAmount = abs(amount - euros) <= Self.renewalTolerance * euros
         let days = Float(time - at) / Float(Limits.dayMicroseconds)
         let isDue = isLatest && Self.billingDays.contains { $0 ~= days }
-        let isTrial = isLatest && euros <= 1 && amount > euros
+        let isTrial = isLatest && euros <= Self.maximumTrialEuros && amount > euros
         return isDue || isTrial || isSameAmount && !hasDevice
     }
 }

@@ -7,30 +7,32 @@ import Events
 struct UserState: BitwiseCopyable, Sendable {
     var firstAt: Int64 = 0
     var lastAt: Int64 = 0
-    /// Mean of log2(1 + seconds) between consecutive payments.
+    /// The mean of log2(1 + seconds) between consecutive payments.
     var meanGapLog = 0.0
     var gapCount: Int64 = 0
-    /// Version 0.4 has changed the profile: see `UserState+Courses`.
-    var knowsCourses = false
-    /// The habits without the attempts in `recent` that have a course. Nil for most customers, who have no other ones.
+    /// Whether the profile follows `UserState+Courses`. A stored profile may not, until it next changes.
+    var tracksCourses = false
+    /// The habits without the attempts in `recent` that have a course. It is nil for most customers, who have no other
+    /// attempts.
     var settled: Habits?
     var habits = Habits()
     /// The latest payments by their own time, oldest first.
     var recent = BoundedList<32, Attempt>(filler: Attempt())
-    /// Times of known frauds, oldest first.
+    /// The times of known frauds, oldest first.
     var frauds = BoundedList<8, Int64>(filler: 0)
-    /// By the hour of their latest attempts, oldest first.
+    /// The cards are sorted by the hour of their latest attempts, oldest first.
     var cards = BoundedList<8, Card>(filler: Card())
     /// All refunds that went through, in hundredths of approximate euros.
     var refundedCents: Int64 = 0
     var days = UserDays()
     var sequence = TokenSequence()
 
+    /// Shortens a merchant's key to the 28 bits that an `Attempt` has for it.
     static func merchantMark(_ key: UInt64) -> UInt32 { UInt32(truncatingIfNeeded: key ^ key >> 29) & 0xFFF_FFFF }
 
     /// The position for a new payment in `recent`.
     @inline(__always)
-    func place(of at: Int64) -> Int {
+    func insertionPosition(at: Int64) -> Int {
         // Most payments arrive in order, so search from the end. Equal times stay in log order.
         recent.withElements { payments -> Int in
             var position = payments.count
@@ -54,6 +56,25 @@ struct UserDays: DayRing, BitwiseCopyable, Sendable {
         var sum: Float = 0
         var high: Float = 0
     }
+
+    /// The sliding windows that end at one moment.
+    struct Windows {
+        /// The elements correspond to `UserDays.windowDays`.
+        fileprivate var byLength = InlineArray<5, Window>(repeating: Window())
+
+        var day: Window { byLength[0] }
+        var threeDays: Window { byLength[1] }
+        var week: Window { byLength[2] }
+        var twoWeeks: Window { byLength[3] }
+        var month: Window { byLength[4] }
+    }
+
+    @inline(__always)
+    private static var windowDays: InlineArray<5, Int32> { [1, 3, 7, 14, longestWindowDays] }
+    private static let windowCount = 5
+    private static let longestWindowDays: Int32 = 30
+    /// `Feature.daysSinceFirstHigh` looks back this many days.
+    private static let firstHighDays: Int32 = 14
 
     mutating func add(day: Int32, euros: Float, isHigh: Bool) {
         guard advance(to: day) else { return }
@@ -85,25 +106,26 @@ struct UserDays: DayRing, BitwiseCopyable, Sendable {
     }
 
     /// The windows of 1, 3, 7, 14 and 30 days up to `moment`, and the first of the last 14 days with a high payment.
-    func windows(at moment: Moment) -> (InlineArray<5, Window>, firstHigh: Int32?) {
-        var windows = InlineArray<5, Window>(repeating: Window())
+    func windows(at moment: Moment) -> (windows: Windows, firstHigh: Int32?) {
+        var windows = Windows()
         var firstHigh: Int32?
+        // These two and `back` count days before `moment`.
         let newest = max(moment.day - latest, 0)
-        let oldest = min(moment.day - latest + 31, 30)
+        let oldest = min(moment.day - latest + (Self.length - 1), Self.longestWindowDays)
         guard newest <= oldest else { return (windows, nil) }
         var total = Window()
         var window = 0
-        for back in newest...30 {
-            while window < 5, back > Self.lengths[window] {
-                windows[window] = total
+        for back in newest...Self.longestWindowDays {
+            while window < Self.windowCount, back > Self.windowDays[window] {
+                windows.byLength[window] = total
                 window += 1
             }
             guard back <= oldest else { break }
             let slot = Self.slot(of: moment.day - back)
             let day = Window(count: Float(counts[slot]), sum: sums[slot], high: Float(highs[slot]))
-            if window < 5, back == Self.lengths[window] {
+            if window < Self.windowCount, back == Self.windowDays[window] {
                 let part = 1 - moment.dayFraction
-                windows[window] = Window(
+                windows.byLength[window] = Window(
                     count: total.count + part * day.count, sum: total.sum + part * day.sum,
                     high: total.high + part * day.high)
                 window += 1
@@ -111,21 +133,18 @@ struct UserDays: DayRing, BitwiseCopyable, Sendable {
             total.count += day.count
             total.sum += day.sum
             total.high += day.high
-            if back <= 14, day.high > 0 { firstHigh = moment.day - back }
+            if back <= Self.firstHighDays, day.high > 0 { firstHigh = moment.day - back }
         }
-        while window < 5 {
-            windows[window] = total
+        while window < Self.windowCount {
+            windows.byLength[window] = total
             window += 1
         }
         return (windows, firstHigh)
     }
-
-    @inline(__always)
-    private static var lengths: InlineArray<5, Int32> { [1, 3, 7, 14, 30] }
 }
 
 extension UserState {
-    /// Forgets times after `last`, which version 0.1 let in.
+    /// Forgets times after `last`. Stored payments may be dated far in the future, and would hide all later ones.
     mutating func forget(after last: Int64) {
         guard lastAt > last else { return }
         lastAt = last
@@ -137,7 +156,7 @@ extension UserState {
         frauds.removeLast { $0 > last }
     }
 
-    /// Counts a payment for the pace. It may be older than earlier ones, and makes nothing usual until `learn`.
+    /// Counts a payment for the pace. It may be older than earlier ones. The habits stay as they are.
     mutating func insert(_ attempt: Attempt, at position: Int, _ token: Token) {
         if position > 0 || !recent.isFull { recent.insertDroppingFirst(attempt, at: position) }
         days.add(day: Moment(attempt.at).day, euros: attempt.euros, isHigh: attempt.has(Attempt.isHigh))
@@ -150,12 +169,13 @@ extension UserState {
     func remembersAll(after time: Int64) -> Bool { !recent.isFull || recent[0].at <= time }
 
     /// - Parameter log: log2(1 + seconds).
-    mutating func foldGap(log: Double) {
+    mutating func addGap(log: Double) {
         gapCount = min(gapCount + 1, Habits.memory)
         meanGapLog += (log - meanGapLog) / Double(gapCount)
     }
 
-    mutating func foldLabel(at: Int64, from previous: Verdict?, to verdict: Verdict?) {
+    /// Updates the times of known frauds for a new or changed label.
+    mutating func applyLabel(at: Int64, from previous: Verdict?, to verdict: Verdict?) {
         if previous == .fraud, let known = frauds.firstIndex(where: { $0 == at }) { frauds.remove(at: known) }
         guard verdict == .fraud else { return }
         var position = frauds.count
