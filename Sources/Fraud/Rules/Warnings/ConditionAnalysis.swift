@@ -39,11 +39,6 @@ struct ConditionAnalysis {
         }
     }
 
-    func canHold(for kinds: [EventKind]) -> Bool {
-        let kind = ConditionWays(Self.name(RuleInstruction(.kind)), .among(kinds.map { Double($0.rawValue) }))
-        return !stack[0].yes.and(kind).isImpossible
-    }
-
     private mutating func run(_ step: RuleInstruction) {
         switch step.operation {
         case .jumpIfFalse, .jumpIfTrue: break
