@@ -9,7 +9,7 @@ public struct AlertBudgets: Sendable, Equatable {
 
     public init() {}
 
-    /// These models judge from now on. What is known of a model's scores goes with it from the shadow.
+    /// Switches to these models. A model that becomes active from the shadow keeps what is known of its scores.
     mutating func adopt(_ new: JudgingModels) {
         guard new != models else { return }
         if new.active != models.active {
@@ -19,27 +19,27 @@ public struct AlertBudgets: Sendable, Equatable {
         models = new
     }
 
-    /// Takes in what a leader has chosen.
-    mutating func note(
+    /// Records the leader's choices for the payments of an entry, so that a follower's budgets equal the leader's.
+    mutating func record(
         _ records: [LedgerRecord], _ events: [PaymentEvent], by models: JudgingModels, _ terms: AlertTerms?
     ) {
         guard let terms else { return }
         adopt(models)
         for position in records.indices {
             guard let turn = terms.turn(of: events[position], at: position) else { continue }
-            note(records[position].ruling, records[position].scores, turn)
+            record(records[position].ruling, records[position].scores, turn)
         }
     }
 
-    /// The same for one payment of a replay.
+    /// Records the leader's choice for one payment of a replay.
     package mutating func note(
         _ event: PaymentEvent, _ ruling: Ruling, _ scores: RecordScores, by models: JudgingModels, _ terms: AlertTerms
     ) {
         adopt(models)
-        if let turn = terms.turn(of: event, at: 0) { note(ruling, scores, turn) }
+        if let turn = terms.turn(of: event, at: 0) { record(ruling, scores, turn) }
     }
 
-    private mutating func note(_ ruling: Ruling, _ scores: RecordScores, _ turn: AlertBudget.Turn) {
+    private mutating func record(_ ruling: Ruling, _ scores: RecordScores, _ turn: AlertBudget.Turn) {
         if let choice = scores.choice { active.note(choice, turn) } else { active.note(ruling.decisionForAlerts, turn) }
         guard let scores = scores.shadow else { return }
         if let choice = scores.choice { shadow.note(choice, turn) } else { shadow.note(scores.decision, turn) }
@@ -47,19 +47,19 @@ public struct AlertBudgets: Sendable, Equatable {
 }
 
 extension DetectionRegistry {
-    /// Nil without a budget.
+    /// Returns nil if there is no alert limit.
     public func alertTerms(at time: Int64, ownTimes: [Int64] = []) -> AlertTerms? {
         alertLimit.map { AlertTerms($0, at: time, ownTimes: ownTimes, ranking: alertRanking) }
     }
 }
 
 extension AlertRanking {
-    /// The change to it, in words.
+    /// Describes the change to this ranking.
     package var summary: String { "rank alerts by \(self == .expectedLoss ? "expected loss" : "probability")" }
 }
 
 extension AlertLimit? {
-    /// The change to it, in words.
+    /// Describes the change to this limit.
     package func summary(with ranking: AlertRanking?) -> String {
         let limit =
             switch self {
@@ -84,7 +84,7 @@ extension AlertBudgets: ByteCodable {
     }
 }
 
-/// With the parts that a checkpoint has elsewhere.
+/// The encoding that includes the parts that a checkpoint has elsewhere: see `ControlState.parts`.
 extension AlertBudgets {
     package func encodeWhole(into writer: inout ByteWriter) {
         encode(into: &writer)

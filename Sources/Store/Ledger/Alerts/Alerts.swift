@@ -2,21 +2,21 @@ public import Basics
 import Detection
 public import Security
 
-/// What has become of an alert: of a payment that was decided otherwise than approve.
+/// What has become of an alert, which is a payment that an analyst should look at.
 public enum AlertState: UInt8, Sendable, CaseIterable, ByteCodable {
     /// Nobody has taken it up.
     case open = 0
     case assigned = 1
-    /// It was fraud.
+    /// The payment was fraud.
     case confirmed = 2
-    /// It was not.
+    /// The payment was legitimate.
     case dismissed = 3
-    /// The payment was declined before anybody took it up, so it needs no verdict. From version 0.4 on.
+    /// The payment was declined before anybody took it up, so it needs no verdict.
     case declined = 4
 
     var hasVerdict: Bool { self == .confirmed || self == .dismissed }
 
-    /// As the API and the database spell it.
+    /// The state as the API and the database spell it.
     public var name: String {
         switch self {
         case .open: "open"
@@ -36,11 +36,11 @@ public enum AlertState: UInt8, Sendable, CaseIterable, ByteCodable {
 /// The state of an alert, and who works on it.
 public struct AlertStanding: Sendable, Equatable {
     public internal(set) var state: AlertState
-    /// Who looks after it; stays when the alert is decided.
+    /// The analyst who works on the alert. The name stays when the alert is decided.
     public internal(set) var assignee: String?
-    /// Reviews so far.
+    /// The number of reviews so far.
     public internal(set) var revision: UInt32
-    /// The newest review's own number; nil: there was none.
+    /// The `ProposedReview.number` of the newest review, if there was one.
     public internal(set) var lastReview: UInt128?
 
     public init(state: AlertState, assignee: String?, revision: UInt32, lastReview: UInt128?) {
@@ -50,7 +50,7 @@ public struct AlertStanding: Sendable, Equatable {
         self.lastReview = lastReview
     }
 
-    /// Nobody has looked at it.
+    /// The state of an alert that nobody has looked at.
     public static let new = AlertStanding(state: .open, assignee: nil, revision: 0, lastReview: nil)
 
     func after(_ review: ProposedReview) -> AlertStanding {
@@ -72,13 +72,13 @@ public struct AlertStanding: Sendable, Equatable {
 
 /// What somebody does with an alert.
 public enum ReviewAction: Sendable, Equatable {
-    /// They look after it from now on, and a verdict is taken back; nil: nobody does.
+    /// Assigns the alert to an analyst, or with nil to nobody. It also withdraws a verdict.
     case assign(to: String?)
-    /// It was fraud: the payment is labelled so.
+    /// Labels the payment as fraud.
     case confirm
-    /// It was not: the payment is labelled legitimate.
+    /// Labels the payment as legitimate.
     case dismiss
-    /// Something is written down.
+    /// Only adds a note.
     case note
     /// The payment was declined. Only the leader does this, and it gives no label.
     case close
@@ -105,16 +105,17 @@ public enum ReviewAction: Sendable, Equatable {
 
 /// A review of an alert on its way to the leader.
 public struct ProposedReview: Sendable, Equatable {
-    /// Its own: the same review again changes nothing.
+    /// Identifies the review. If it equals the number of the alert's newest review, the review is a repetition and
+    /// changes nothing.
     public let number: UInt128
-    /// The payment's.
+    /// The payment's id.
     public let id: TransactionID
     /// A token's subject, at most `Command.maximumAuthorBytes` bytes.
     public let author: String
     public let action: ReviewAction
-    /// Only if so many reviews came before it; nil: in any case.
+    /// If it is set, the review is made only if the alert has this revision.
     public let expecting: UInt32?
-    /// For people; sealed, see `ReviewNote`. `.note` has one.
+    /// A text for people, sealed by `ReviewNote`. The action `note` has one.
     public var note: [UInt8]?
 
     public static let maximumAssigneeLength = 255
@@ -135,17 +136,17 @@ public struct ProposedReview: Sendable, Equatable {
     /// Whether alerts may be assigned to this name: 1...255 characters, none of them a control character.
     public static func isValid(assignee: String) -> Bool {
         !assignee.isEmpty && assignee.hasAtMost(characters: maximumAssigneeLength)
-            && !assignee.utf8.contains { $0 < 0x20 || $0 == 0x7F }
+            && !assignee.utf8.contains(where: ASCIIByte.isControl)
     }
 }
 
 /// What became of a review. Final once the entry that carries it is committed.
 public enum ReviewOutcome: Sendable, Equatable {
-    /// The alert's new state, and what the review's verdict did as a label; nil: it has none.
+    /// The alert's new state, and what the review did as a label, if it is one.
     case reviewed(AlertStanding, label: LabelOutcome?)
     /// This very review was made before: nothing was done.
     case repeated(AlertStanding)
-    /// Somebody else was faster: the alert does not stand as was expected, and nothing was done.
+    /// The alert has another revision than was expected, because somebody else was faster. Nothing was done.
     case conflict(AlertStanding)
     /// The payment is unknown, or was approved.
     case unknownAlert
@@ -153,11 +154,11 @@ public enum ReviewOutcome: Sendable, Equatable {
 
 /// The text of a review.
 public enum ReviewNote {
-    /// In characters.
+    /// The greatest length in characters.
     public static let maximumLength = 4_096
-    static let maximumSealedBytes = 4 * maximumLength + Sealer.overhead
+    static let maximumSealedBytes = String.maximumBytesPerCharacter * maximumLength + Sealer.overhead
 
-    /// Sealed for this review: it opens with no other.
+    /// Seals the text, so that it opens only with this review's number.
     public static func seal(_ text: String, of number: UInt128, _ sealer: Sealer) -> [UInt8] {
         precondition(text.hasAtMost(characters: maximumLength), "a note is bounded")
         return sealer.seal(Array(text.utf8), associatedData: withUnsafeBytes(of: number.bigEndian, Array.init))
@@ -171,15 +172,15 @@ public enum ReviewNote {
 
 /// A review of an alert as the log and every database hold it: what was done, and the alert's state since.
 public struct LedgerReview: Sendable, Equatable {
-    /// The payment's.
+    /// The payment's id.
     public let id: TransactionID
     public let author: String
     public let action: ReviewAction
     /// Sealed; see `ReviewNote`.
     public let note: [UInt8]?
-    /// Afterwards. `lastReview` is this one's number.
+    /// The alert's state after the review. Its `lastReview` is this review's number.
     public let standing: AlertStanding
-    /// A verdict that is news of the payment, or what takes one back.
+    /// The label that changes or withdraws the payment's verdict, if the review does that.
     public let label: LedgerLabel?
 
     public init(
@@ -197,8 +198,8 @@ public struct LedgerReview: Sendable, Equatable {
     /// The source of the label that a review by this author gives.
     public static func labelSource(of author: String) -> String {
         var source = LabelSources.verdictPrefix
-        for character in author.unicodeScalars
-        where character.value >= 0x20 && character.value != 0x7F {
+        for character in author.unicodeScalars {
+            if character.isASCII, ASCIIByte.isControl(UInt8(character.value)) { continue }
             guard source.utf8.count + UTF8.width(character) <= ProposedLabel.maximumSourceLength else { break }
             source.unicodeScalars.append(character)
         }
@@ -278,16 +279,13 @@ extension ReviewOutcome: ByteCodable {
     }
 
     public func encode(into writer: inout ByteWriter) {
-        let (tag, standing, label): (Tag, AlertStanding?, LabelOutcome?) =
-            switch self {
-            case .reviewed(let standing, let label): (label == nil ? .reviewed : .labelled, standing, label)
-            case .repeated(let standing): (.repeated, standing, nil)
-            case .conflict(let standing): (.conflict, standing, nil)
-            case .unknownAlert: (.unknownAlert, nil, nil)
-            }
-        writer.write(tag.rawValue)
-        standing?.encode(into: &writer)
-        label?.encode(into: &writer)
+        switch self {
+        case .reviewed(let standing, nil): writer.put(Tag.reviewed, standing)
+        case .reviewed(let standing, let label?): writer.put(Tag.labelled, standing, label)
+        case .repeated(let standing): writer.put(Tag.repeated, standing)
+        case .conflict(let standing): writer.put(Tag.conflict, standing)
+        case .unknownAlert: writer.put(Tag.unknownAlert)
+        }
     }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
@@ -306,8 +304,15 @@ extension ReviewOutcome: ByteCodable {
 extension LedgerReview: ByteCodable {
     public static let minimumByteCount = 28
 
-    /// About as many as it encodes to.
-    var byteCount: Int { 1_024 + (note?.count ?? 0) + (label.map { $0.body.count + 128 } ?? 0) }
+    /// Estimates, in bytes, of a review without its note and its label, and of a label without its body.
+    private static let estimatedBytes = 1_024
+    private static let estimatedLabelBytes = 128
+
+    /// An estimate of the review's encoded size.
+    var byteCount: Int {
+        let labelBytes = label.map { $0.body.count + Self.estimatedLabelBytes } ?? 0
+        return Self.estimatedBytes + (note?.count ?? 0) + labelBytes
+    }
 
     public func encode(into writer: inout ByteWriter) {
         writer.put(id.rawValue, author, action, note, standing, label)

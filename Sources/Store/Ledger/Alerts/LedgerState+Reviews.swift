@@ -3,30 +3,30 @@ internal import Detection
 public import Security
 
 extension LedgerState {
-    /// Makes the reviews that nothing speaks against, and labels the payments of those that confirm or dismiss an
-    /// alert, in the same entry. `known` and errors are as in `proposeLabels`.
+    /// On the leader, makes an entry of the reviews that are neither repeated nor in conflict. The same entry labels
+    /// the payments whose alerts are confirmed or dismissed. `known` and errors are as in `proposeLabels`.
     public mutating func proposeReviews(
         _ reviews: [ProposedReview], known: KnownPayments, nowMicroseconds: Int64, sealer: Sealer
     ) throws(LedgerError) -> Taken<[ReviewOutcome]> {
         let time = max(nowMicroseconds, timeMicroseconds)
         var known = completing(known)
         var outcomes: [ReviewOutcome] = []
-        var news: [LedgerReview] = []
+        var newReviews: [LedgerReview] = []
         for review in reviews {
             let (outcome, new) = self.outcome(of: review, known, timeMicroseconds: time)
             outcomes.append(outcome)
             guard let new else { continue }
-            if let label = new.label { known.note(label) }
+            if let label = new.label { known.record(label) }
             known.payments[new.id]?.alert = new.standing
-            news.append(new)
+            newReviews.append(new)
         }
-        guard !news.isEmpty else { return Taken(outcomes) }
-        let labels = try open(news.compactMap(\.label), at: time, sealer)
-        let undo = applyAhead(at: time) { state, mark in state.apply(news, labels, at: time, mark) }
-        return Taken(.reviews(timeMicroseconds: time, news), outcomes, undo)
+        guard !newReviews.isEmpty else { return Taken(outcomes) }
+        let labels = try open(newReviews.compactMap(\.label), at: time, sealer)
+        let undo = applyAhead(at: time) { state, mark in state.apply(newReviews, labels, at: time, mark) }
+        return Taken(.reviews(timeMicroseconds: time, newReviews), outcomes, undo)
     }
 
-    /// The second is nil if nothing is to be done.
+    /// Returns the answer to a review, and what the log must hold for it, if anything.
     private func outcome(
         of review: ProposedReview, _ known: KnownPayments, timeMicroseconds time: Int64
     ) -> (ReviewOutcome, LedgerReview?) {
@@ -53,14 +53,17 @@ extension LedgerState {
         return (.reviewed(new.standing, label: label?.outcome ?? withoutLabel), new)
     }
 
-    /// - Parameter labels: those of the reviews.
+    /// - Parameter labels: the labels that the reviews carry.
     mutating func apply(_ reviews: [LedgerReview], _ labels: [OpenedLabel], at time: Int64, _ mark: EntryMark) {
         apply(labels, at: time, mark)
         for review in reviews { remember(review, mark) }
     }
 
-    /// What closes the alerts of declined payments; to be taken right after the outcomes. An alert stays if somebody has
-    /// touched it, or if it belongs to an attack. A repeated report closes one that an election has left open.
+    /// Returns the reviews that close the alerts of declined payments. The caller proposes them right after the
+    /// outcomes.
+    ///
+    /// An alert stays open if somebody has touched it, or if it belongs to an attack. A repeated report closes an alert
+    /// that an election has left open.
     public func reviewsThatClose(
         alertsOf reports: [OutcomeReport], _ results: [ReportResult], known: KnownPayments, sealer: Sealer
     ) -> [ProposedReview] {
@@ -79,11 +82,11 @@ extension LedgerState {
         }
     }
 
-    /// What closes the alerts of labelled payments, which need no analyst any more; to be taken right after the labels.
-    /// A decided alert whose payment has lost its label is reopened. If a report counts again instead, the alert
-    /// follows that.
+    /// Returns the reviews that close the alerts of labelled payments, which need no analyst any more. The caller
+    /// proposes them right after the labels, in an entry of their own, like an analyst's reviews.
     ///
-    /// Reviews like an analyst's, in an entry of their own.
+    /// A decided alert whose payment has lost its label is reopened. If a report counts again instead, the alert
+    /// follows that report.
     public func reviewsThatClose(
         alertsOf labels: [ProposedLabel], _ outcomes: [LabelOutcome], known: KnownPayments
     ) -> [ProposedReview] {
@@ -92,20 +95,24 @@ extension LedgerState {
         return zip(labels, outcomes).compactMap { label, outcome -> ProposedReview? in
             let latest = known.latestLabel(of: label.id, at: timeMicroseconds)
             guard let standing = standing(of: label.id, known) else { return nil }
+            // The label was withdrawn, and the report that now counts contradicts the alert's verdict.
             let isOverruled =
                 label.verdict == nil && latest != nil
                 && standing.state == (latest?.verdict == .fraud ? .dismissed : .confirmed)
             let source = isOverruled ? known.payments[label.id]?.sources.newest : nil
-            guard isOverruled || standing.state.hasVerdict == (latest == nil),
+            // The alert is decided although its payment has no label, or undecided although it has one.
+            let disagreesWithLabel = standing.state.hasVerdict == (latest == nil)
+            guard isOverruled || disagreesWithLabel,
                 // An analyst may have taken the alert up again, and the same labels may come every day.
                 outcome == .accepted || outcome == .changed || standing.revision == 0,
                 closed.insert(label.id).inserted
             else { return nil }
+            let action: ReviewAction =
+                if let latest { latest.verdict == .fraud ? .confirm : .dismiss } else { .assign(to: nil) }
             return ProposedReview(
                 number: UInt128(label.number), id: label.id,
                 author: "label:\(source ?? label.source)".bounded(toBytes: Command.maximumAuthorBytes),
-                action: latest == nil ? .assign(to: nil) : latest?.verdict == .fraud ? .confirm : .dismiss,
-                expecting: nil, note: nil)
+                action: action, expecting: nil, note: nil)
         }
     }
 }

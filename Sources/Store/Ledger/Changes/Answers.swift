@@ -2,41 +2,62 @@ public import Basics
 import DequeModule
 public import Raft
 
-/// What a request is recognised by when it comes again.
+/// Identifies a request, so that it is recognised when it comes again.
 public struct RequestNumber: Sendable, Equatable {
+    /// A number that a node has drawn is kept for ten minutes. The node gives up after a minute at most.
+    private static let drawnLifetimeMicroseconds: Int64 = 600_000_000
+
     public let value: UInt128
-    /// A keyed hash of the request's content, if `value` comes from a client's Idempotency-Key. Nil if a node has drawn it.
+    /// A keyed hash of the request's content, if `value` comes from a client's Idempotency-Key. Nil if a node has drawn
+    /// it.
     public let fingerprint: UInt64?
     /// What the node needs beside the outcome to give the same answer again. It names no customer.
     public let memo: [UInt8]
 
     public init(_ value: UInt128, fingerprint: UInt64? = nil, memo: [UInt8] = []) {
-        (self.value, self.fingerprint, self.memo) = (value, fingerprint, memo)
+        self.value = value
+        self.fingerprint = fingerprint
+        self.memo = memo
     }
 
-    /// A node gives up after a minute at most.
-    package var lifetimeMicroseconds: Int64 { fingerprint == nil ? 600_000_000 : IdempotencyKey.lifetimeMicroseconds }
+    /// How long the request's answer is kept.
+    package var lifetimeMicroseconds: Int64 {
+        fingerprint == nil ? Self.drawnLifetimeMicroseconds : IdempotencyKey.lifetimeMicroseconds
+    }
 }
 
 /// The outcome of a numbered request. It follows the command in the entry that the request has made.
 public struct Answer: Sendable, Equatable {
     public let request: RequestNumber
-    /// Encoded by the leader. The state does not read it.
+    /// The leader encodes it. The state does not read it.
     public let outcome: [UInt8]
 
-    public init(to request: RequestNumber, outcome: [UInt8]) { (self.request, self.outcome) = (request, outcome) }
+    public init(to request: RequestNumber, outcome: [UInt8]) {
+        self.request = request
+        self.outcome = outcome
+    }
 }
 
-/// The answers to recent requests: one that comes again changes nothing, and gets its first outcome.
+/// The answers to recent requests.
+///
+/// A request comes again if its answer was lost, for example in an election, and must not take effect twice. So its
+/// answer is part of its entry, and every node keeps it. Any leader then finds the first answer and changes nothing.
+///
+/// The answers form a queue. `add` removes the oldest while they have expired or a limit would be exceeded, so the
+/// content depends only on the log. `order` has each key of `byNumber` once, and `byteCount` is the sum over its
+/// values.
 struct Answers: Sendable {
     static let countKept = 100_000
+    /// 16 MiB.
     static let bytesKept = 16 << 20
 
-    /// The state has one `Answers` for each, so that none pushes another out.
+    /// The state has one `Answers` for each kind, so that no kind pushes another out.
     enum Kind: Int {
+        /// A node has drawn the request's number.
         case drawn
+        /// The number comes from a client's Idempotency-Key.
         case key
-        /// Outcomes are as many as payments.
+        /// The number comes from the key of a request with outcomes. These can be as many as the payments.
         case keyOfOutcomes
     }
 
@@ -47,7 +68,7 @@ struct Answers: Sendable {
         var index: LogIndex?
 
         var byteCount: Int { answer.outcome.count + answer.request.memo.count }
-        func counts(at time: Int64) -> Bool { time - timeMicroseconds < answer.request.lifetimeMicroseconds }
+        func isValid(at time: Int64) -> Bool { time - timeMicroseconds < answer.request.lifetimeMicroseconds }
     }
 
     private var byNumber: [UInt128: Kept] = [:]
@@ -57,11 +78,11 @@ struct Answers: Sendable {
 
     subscript(number: UInt128) -> Kept? { byNumber[number] }
 
-    /// Returns those that it has removed, oldest first.
+    /// Adds an answer, and returns the answers that it has removed, oldest first.
     mutating func add(_ new: Kept) -> [Kept] {
         var removed: [Kept] = []
         while let oldest = order.first.flatMap({ byNumber[$0] }),
-            !oldest.counts(at: new.timeMicroseconds) || order.count >= Self.countKept
+            !oldest.isValid(at: new.timeMicroseconds) || order.count >= Self.countKept
                 || byteCount + new.byteCount > Self.bytesKept
         {
             forget(order.removeFirst())
@@ -73,7 +94,7 @@ struct Answers: Sendable {
 
     mutating func settle(_ number: UInt128, at index: LogIndex) { byNumber[number]?.index = index }
 
-    /// Takes back the last `add`.
+    /// Undoes the last `add`, which has returned `removed`.
     mutating func undo(restoring removed: [Kept]) {
         forget(order.removeLast())
         for kept in removed.reversed() { order.prepend(keep(kept)) }
@@ -104,36 +125,36 @@ extension LedgerState {
         return .key
     }
 
-    /// The answer that this number has got, and its entry unless that is pending.
+    /// Returns the answer that this request has got, with the index of its entry unless that is pending.
     public func firstAnswer(to request: RequestNumber, nowMicroseconds now: Int64) -> (
         answer: Answer, index: LogIndex?
     )? {
         let kinds: [Answers.Kind] = request.fingerprint == nil ? [.drawn] : [.key, .keyOfOutcomes]
         for kind in kinds {
-            if let kept = self[answers: kind][request.value], kept.counts(at: max(now, timeMicroseconds)) {
+            if let kept = self[answers: kind][request.value], kept.isValid(at: max(now, timeMicroseconds)) {
                 return (kept.answer, kept.index)
             }
         }
         return nil
     }
 
-    /// The leader's part: adds the answer to the entry that it has just proposed, or makes an entry for it. The number has
-    /// no first answer.
+    /// On the leader, adds the answer to the entry that was just proposed, or makes an entry for it. The request must
+    /// have no `firstAnswer`.
     public mutating func propose<Outcome>(
-        _ answer: Answer, with taken: Taken<Outcome>, nowMicroseconds: Int64
+        _ answer: Answer, with proposal: Taken<Outcome>, nowMicroseconds: Int64
     ) -> Taken<Outcome> {
-        var undo = taken.undo ?? applyAhead(at: max(nowMicroseconds, timeMicroseconds)) { _, _ in }
-        let kind = kind(of: answer, after: taken.command)
+        var undo = proposal.undo ?? applyAhead(at: max(nowMicroseconds, timeMicroseconds)) { _, _ in }
+        let kind = kind(of: answer, after: proposal.command)
         undo.answers.append((kind, remember(answer, as: kind, at: nil)))
         pending[pending.count - 1].requests.append((kind, answer.request.value))
-        return Taken(taken.command ?? .answer(timeMicroseconds: timeMicroseconds), taken.outcome, undo)
+        return Taken(proposal.command ?? .answer(timeMicroseconds: timeMicroseconds), proposal.outcome, undo)
     }
 
     mutating func remember(_ answer: Answer, as kind: Answers.Kind, at index: LogIndex?) -> [Answers.Kept] {
         let time = timeMicroseconds
         let removed = self[answers: kind].add(.init(answer: answer, timeMicroseconds: time, index: index))
         // An outcome can't take effect twice, so the loss of its answer needs no alert.
-        if kind != .keyOfOutcomes { control.droppedAnswers += UInt64(removed.count { $0.counts(at: time) }) }
+        if kind != .keyOfOutcomes { control.droppedAnswers += UInt64(removed.count { $0.isValid(at: time) }) }
         return removed
     }
 }
@@ -156,7 +177,10 @@ extension Answer: ByteCodable {
 }
 
 extension Answers: ByteCodable {
-    /// Nothing may be pending.
+    /// An answer's request number (21 bytes), the length of its outcome (4), its time (8) and its index (8).
+    private static let minimumKeptByteCount = 41
+
+    /// No proposal may be pending.
     func encode(into writer: inout ByteWriter) {
         writer.write(UInt32(order.count))
         for kept in order.lazy.compactMap({ byNumber[$0] }) {
@@ -165,7 +189,7 @@ extension Answers: ByteCodable {
     }
 
     init(from reader: inout ByteReader) throws(MalformedBytes) {
-        for _ in 0..<(try reader.readCount(elementsOfAtLeast: 41)) {
+        for _ in 0..<(try reader.readCount(elementsOfAtLeast: Self.minimumKeptByteCount)) {
             let kept = try Kept(answer: reader.next(), timeMicroseconds: reader.next(), index: LogIndex(reader.next()))
             order.append(keep(kept))
         }

@@ -4,33 +4,38 @@ public import Security
 
 /// A change of the `ControlState`: the one way to alter the replicated state beside payments, labels and reviews.
 ///
-/// The leader and every follower run the same `apply`. A change has no undo of its own, because the ledger keeps what it
-/// may touch. docs/internals/extending.md lists the steps to a new kind.
+/// The leader and every follower run the same `apply`. A change has no undo of its own, because the ledger keeps what
+/// it may touch. docs/internals/extending.md lists the steps to a new kind.
 public protocol Change: ByteCodable, Sendable, Equatable {
     associatedtype Outcome: ChangeOutcome
 
     static var kind: ChangeKind { get }
-    /// About as many as it encodes to.
+    /// An estimate of the change's encoded size.
     var byteCount: Int { get }
-    /// The rows that it writes to PostgreSQL, as far as it knows.
+    /// The number of rows that it writes to PostgreSQL, as far as it knows.
     var rowCount: Int { get }
 
-    /// With its encrypted values under the active key.
+    /// Returns the change with its encrypted values under the active key.
     func resealed(by resealer: Resealer) -> Self
-    /// What only the leader can do before the entry exists: complete the change, or return an answer without making it.
+    /// Runs only on the leader, before the entry exists. It may complete the change, or return an answer instead of
+    /// making it.
     mutating func prepare(for state: ControlState, by leader: LeaderView) -> Outcome?
-    /// The same for a change that depends on more than the `ControlState`. It follows `prepare`.
+    /// Follows `prepare`, and does the same for a change that depends on more than the `ControlState`.
     mutating func reconcile(with state: borrowing LedgerState) -> Outcome?
-    /// Reads no clock and no database. Unless the outcome's effect is `changed`, the ledger drops all that it did.
+    /// Makes the change, without reading a clock or a database. Unless the outcome's effect is `changed`, the ledger
+    /// drops all that it did.
     func apply(to state: inout ControlState, _ entry: ChangeEntry) throws(SecurityError) -> Outcome
-    /// Follows an `apply` that has changed something.
+    /// Changes the profiles and the other records. It runs only after an `apply` whose effect was `changed`.
     func apply(to profiles: inout Profiles)
-    /// What the log must hold of it.
+    /// Returns the part of the change that the log must hold.
     func effectivePart(given outcome: Outcome) -> Self
 }
 
 extension Change {
-    public var byteCount: Int { 2_048 }
+    /// The estimate in bytes for a kind of change that gives none of its own.
+    private static var defaultByteCount: Int { 2_048 }
+
+    public var byteCount: Int { Self.defaultByteCount }
     public var rowCount: Int { 0 }
     public mutating func prepare(for state: ControlState, by leader: LeaderView) -> Outcome? { nil }
     public mutating func reconcile(with state: borrowing LedgerState) -> Outcome? { nil }
@@ -45,10 +50,10 @@ public protocol ChangeOutcome: ByteCodable, Sendable, Equatable {
     var effect: ChangeEffect { get }
 }
 
-/// Also the whole outcome of a change that has no more to say.
+/// Whether a change was made. It is also the whole outcome of a change that has no more to say.
 public enum ChangeEffect: UInt8, ChangeOutcome {
     case changed, refused
-    /// It was so already.
+    /// The state already was as the change would make it.
     case unchanged = 255
 
     public var effect: ChangeEffect { self }
@@ -56,22 +61,33 @@ public enum ChangeEffect: UInt8, ChangeOutcome {
 
 /// How a kind of change is marked in the log and between nodes. Kinds may share a tag if their contents differ.
 public struct ChangeKind: Sendable {
-    /// What it changes, in the plural: "revocations".
+    // The number of a message is usually one of these bases plus the tag.
+    private static let plainBase: UInt8 = 64
+    private static let conditionalBase: UInt8 = 128
+    private static let replyBase: UInt8 = 192
+
+    /// What the kind changes, in the plural: "revocations".
     public let name: String
-    /// Of its log entries; less than 64, and none of `Command.Tag`.
+    /// The tag of its log entries. It is less than 64, and is none of `Command.Tag`.
     public let tag: UInt8
     /// A cluster refuses the change until it has this version.
     public let since: ClusterVersion
     /// The kinds of the messages that carry it, without and with a `Precondition`, and its outcome.
     public let messages: (plain: UInt8, conditional: UInt8, reply: UInt8)
 
-    /// The numbers of messages are given only where a released version has others than the usual ones.
+    /// The numbers of messages are given only for a kind that does not have the usual ones.
     init(
         _ name: String, tag: UInt8, since: ClusterVersion = .initial, plain: UInt8? = nil, conditional: UInt8? = nil,
         reply: UInt8? = nil
     ) {
-        (self.name, self.tag, self.since) = (name, tag, since)
-        messages = (plain ?? 64 + tag, conditional ?? 128 + tag, reply ?? 192 + tag)
+        self.name = name
+        self.tag = tag
+        self.since = since
+        messages = (
+            plain: plain ?? Self.plainBase + tag,
+            conditional: conditional ?? Self.conditionalBase + tag,
+            reply: reply ?? Self.replyBase + tag
+        )
     }
 }
 
@@ -80,13 +96,16 @@ public struct LeaderView {
     public let sealer: Sealer
     /// The numbers of the cluster's nodes.
     public let members: [UInt64]
-    /// A majority agrees with the leader's clock and with the time of the log.
+    /// Whether a majority agrees with the leader's clock and with the time of the log.
     public let mayExpire: Bool
-    /// That of the request.
+    /// The precondition of the request.
     public let precondition: Precondition?
 
     public init(sealer: Sealer, members: [UInt64], mayExpire: Bool = true, if precondition: Precondition? = nil) {
-        (self.sealer, self.members, self.mayExpire, self.precondition) = (sealer, members, mayExpire, precondition)
+        self.sealer = sealer
+        self.members = members
+        self.mayExpire = mayExpire
+        self.precondition = precondition
     }
 }
 
@@ -103,13 +122,16 @@ public struct EncodedOutcome: Sendable, Equatable {
     public let kind: UInt8
     public let bytes: [UInt8]
 
-    public init(kind: UInt8, bytes: [UInt8]) { (self.kind, self.bytes) = (kind, bytes) }
+    public init(kind: UInt8, bytes: [UInt8]) {
+        self.kind = kind
+        self.bytes = bytes
+    }
 
     public init<Kind: Change>(_ outcome: Kind.Outcome, of type: Kind.Type) {
         self.init(kind: Kind.kind.messages.reply, bytes: outcome.encoded)
     }
 
-    /// Nil if it is of another kind.
+    /// Returns nil if the outcome is of another kind.
     public func decoded<Kind: Change>(as type: Kind.Type) -> Kind.Outcome? {
         kind == Kind.kind.messages.reply ? try? Kind.Outcome(decoding: bytes) : nil
     }
@@ -122,7 +144,8 @@ public struct EncodedOutcome: Sendable, Equatable {
 }
 
 extension ByteReader {
-    /// Reads a change of the first kind that `isMeant` and that the bytes fit.
+    /// Reads a change of the first kind that `isMeant` and that the bytes fit. If none fits, it throws the error of the
+    /// kind that has read furthest.
     package mutating func readChange(where isMeant: (ChangeKind) -> Bool) throws(MalformedBytes) -> any Change {
         var fault = MalformedBytes(offset: offset, reason: "an unknown kind of change")
         for type in ControlState.kinds where isMeant(type.kind) {

@@ -7,13 +7,13 @@ public protocol ListedChange: ByteCodable, Sendable, Equatable {
     static var kind: ChangeKind { get }
     var byteCount: Int { get }
     func resealed(by resealer: Resealer) -> Self
-    /// The answer if the precondition keeps it from being made.
+    /// Returns the answer if the precondition keeps the change from being made.
     func refusal(in state: ControlState, if precondition: Precondition) -> Outcome?
     /// Changes nothing unless the outcome says so.
     func apply(to state: inout ControlState, _ entry: ChangeEntry) -> Outcome
 }
 
-/// Changes that are made one by one. A precondition goes with a single one.
+/// Several changes in one entry, which are made one by one. A request with a precondition has only one.
 public struct ChangeList<Element: ListedChange>: Change {
     public struct Outcome: ChangeOutcome {
         public let all: [Element.Outcome]
@@ -28,12 +28,15 @@ public struct ChangeList<Element: ListedChange>: Change {
         public init(from reader: inout ByteReader) throws(MalformedBytes) { all = try reader.readArray() }
     }
 
+    /// The estimate in bytes for a list without its elements.
+    private static var emptyByteCount: Int { 256 }
+
     public let all: [Element]
 
     public init(_ all: [Element]) { self.all = all }
 
     public static var kind: ChangeKind { Element.kind }
-    public var byteCount: Int { all.reduce(256) { $0 + $1.byteCount } }
+    public var byteCount: Int { all.reduce(Self.emptyByteCount) { $0 + $1.byteCount } }
 
     public func resealed(by resealer: Resealer) -> Self { Self(all.map { $0.resealed(by: resealer) }) }
 
@@ -46,7 +49,7 @@ public struct ChangeList<Element: ListedChange>: Change {
     }
 
     public func effectivePart(given outcome: Outcome) -> Self {
-        Self(zip(all, outcome.all).filter { $1.effect == .changed }.map(\.0))
+        Self(zip(all, outcome.all).filter { _, outcome in outcome.effect == .changed }.map { element, _ in element })
     }
 
     public func encode(into writer: inout ByteWriter) { writer.writeArray(all) }

@@ -2,8 +2,12 @@ import Detection
 import Raft
 public import Security
 
+/// How a `Change` reaches the state.
+///
+/// The leader and the followers both apply it to a copy of the control state, and keep that copy only if the effect is
+/// `changed`. So a refused change leaves nothing behind, and the log holds only changes that have an effect.
 extension LedgerState {
-    /// The leader's part: makes a change, unless it can't be made or was made already.
+    /// On the leader, makes the entry of a change, unless the change is refused or was made already.
     ///
     /// Throws, and changes nothing, if the sealer has just lost a key.
     public mutating func propose<Kind: Change>(
@@ -24,7 +28,8 @@ extension LedgerState {
             .change(timeMicroseconds: time, author: author, change.effectivePart(given: outcome)), outcome, undo)
     }
 
-    /// The same for any kind. With four eyes on, a change that needs a second person becomes a request.
+    /// Proposes a change of any kind, and encodes its outcome. With four eyes on, a change that needs a second person
+    /// becomes a request.
     public mutating func proposeAny(
         _ change: some Change, by leader: LeaderView, author: String, nowMicroseconds now: Int64
     ) throws(SecurityError) -> Taken<EncodedOutcome> {
@@ -40,17 +45,20 @@ extension LedgerState {
             let held = try propose(request, by: leader, author: author, nowMicroseconds: now)
             return held.map { EncodedOutcome($0, of: AccessChange.self) }
         }
-        let taken = try propose(change, by: leader, author: author, nowMicroseconds: now)
-        return taken.map { EncodedOutcome($0, of: type(of: change)) }
+        let result = try propose(change, by: leader, author: author, nowMicroseconds: now)
+        return result.map { EncodedOutcome($0, of: type(of: change)) }
     }
 
-    /// What a committed change makes of the control state.
+    /// Returns the control state after a committed change. Throws unless the change has an effect here, as it had on
+    /// the leader.
     func controlState(
         after change: some Change, _ entry: ChangeEntry, at index: LogIndex
     ) throws(LedgerError) -> ControlState {
         var changed = control
         let effect: ChangeEffect
-        do { effect = try change.apply(to: &changed, entry).effect } catch {
+        do {
+            effect = try change.apply(to: &changed, entry).effect
+        } catch {
             throw .sealingKey(index: index, cause: error)
         }
         guard effect == .changed else { throw .impossibleChange(index: index) }

@@ -1,22 +1,22 @@
 public import Basics
 
-/// What must hold of a thing when it is changed, or the change is refused: the fields `If-Match` and `If-None-Match` of
-/// a request. The leader compares them in the same step as it makes the change. They are not part of the entry.
+/// What must hold of a resource when it is changed, or the change is refused: the fields `If-Match` and `If-None-Match`
+/// of a request. The leader compares them in the same step as it makes the change. They are not part of the entry.
 public struct Precondition: Sendable, Equatable {
-    /// Versions of the thing.
+    /// Versions of the resource.
     public enum Versions: Sendable, Equatable {
-        /// Whichever it has, if it exists.
+        /// Any version, if the resource exists.
         case any
         case these([UInt64])
     }
 
-    /// The thing has one of these versions; nil: no condition.
+    /// If it is set, the resource must have one of these versions.
     public var match: Versions?
-    /// The thing has none of these.
+    /// If it is set, the resource must have none of these versions.
     public var noneMatch: Versions?
-    /// The change was sent before, so what speaks against it may be its own effect.
+    /// Whether the change was sent before. The condition may then fail only because of the change's own effect.
     var isRepeated = false
-    /// For an allowance. From version 0.5 on.
+    /// Only the precondition of an allowance has a basis.
     package private(set) var basis: AllowanceBasis?
 
     package init(_ basis: AllowanceBasis) { self.basis = basis }
@@ -33,7 +33,7 @@ public struct Precondition: Sendable, Equatable {
         return repeated
     }
 
-    /// - Parameter version: nil if the thing does not exist.
+    /// - Parameter version: nil if the resource does not exist.
     public func holds(for version: UInt64?) -> Bool { holds(for: version, exists: version != nil) }
 
     public func holds(for version: UInt64?, exists: Bool) -> Bool {
@@ -48,7 +48,7 @@ public struct Precondition: Sendable, Equatable {
 }
 
 extension Precondition {
-    /// Whether a change is refused because the condition does not hold, or has this outcome: what is wrong with the
+    /// Whether a condition that does not hold refuses a change that would otherwise have this outcome. A fault of the
     /// request itself comes first, and a repeated change may have been made already.
     func decides(over outcome: RegistryOutcome, _ change: RegistryChange) -> Bool {
         switch (outcome, change) {

@@ -1,6 +1,7 @@
 public import Basics
 
-/// Founds a cluster, or ends its upgrade: from the next entry on, all nodes keep to this version. Every member must know it.
+/// Founds a cluster, or finishes its upgrade: from the next entry on, all nodes use this version. Every member must
+/// know it.
 public struct VersionChange: Change {
     public static let kind = ChangeKind("upgrades", tag: 10, plain: 16)
 
@@ -9,10 +10,11 @@ public struct VersionChange: Change {
 
     public let version: ClusterVersion
 
-    /// Every node computes the profiles and the index again at this entry: see the module `Conversion`.
+    /// Whether every node computes the profiles and the index again at this entry: see the module `Conversion`.
     public private(set) var isConversion = false
     /// The id for a cluster that has no timeline yet. Nil unless the version `hasTimeline`.
     private let timeline: TimelineID?
+    /// Only the stored entry of an upgrade to version 0.4 has these limits.
     private let remembered: RememberedProfiles?
 
     /// - Parameter timeline: must be random outside of tests.
@@ -30,7 +32,7 @@ public struct VersionChange: Change {
 
     public func resealed(by resealer: Resealer) -> Self { self }
 
-    /// What the new version computes begins here.
+    /// Raises the cluster's version, and starts the parts of the state that the new version has.
     public func apply(to state: inout ControlState, _ entry: ChangeEntry) -> ChangeEffect {
         let before = state.clusterVersion
         guard version > before || isConversion else { return .unchanged }

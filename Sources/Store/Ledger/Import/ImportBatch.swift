@@ -20,9 +20,9 @@ public struct ProposedImport: Sendable, Equatable {
 
     public var records: [ProposedRecord]
     public let labels: [ImportedLabel<ProposedLabel>]
-    /// What became of each record, unless it has an outcome. Before version 0.4 all went through.
+    /// What became of each record, unless it has an outcome.
     public let courses: [Course]
-    /// See `ImportName`. Nil before version 0.4.
+    /// See `ImportName`. An import without a name can't be undone.
     public let name: String?
 
     public init(
@@ -41,7 +41,7 @@ public struct LedgerImport: Sendable, Equatable {
     public let records: [LedgerRecord]
     public let labels: [ImportedLabel<LedgerLabel>]
     public let models: JudgingModels
-    /// An entry without one can't be undone.
+    /// The import's name. An entry without one can't be undone.
     public let name: String?
 
     package init(
@@ -53,36 +53,38 @@ public struct LedgerImport: Sendable, Equatable {
         self.name = name
     }
 
-    /// When an imported payment counts as accepted: at its own time, unless that is after the time of its entry.
+    /// Returns when an imported payment counts as accepted: at its own time, unless that is after the time of its
+    /// entry.
     public static func acceptance(of occurrence: Int64, at time: Int64) -> Int64 { min(occurrence, time) }
 }
 
 /// What became of a `ProposedImport`. Final once the entry that carries it is committed.
 public struct ImportOutcome: Sendable, Equatable {
-    /// New ones.
+    /// The numbers of new payments and of new labels.
     public var payments = 0
     public var labels = 0
-    /// Labels of payments that the ledger does not have.
+    /// The number of labels whose payments the ledger does not have.
     public var unknownLabels = 0
-    /// These ids belong to other content already. If there are any, nothing was taken.
+    /// These ids belong to other content already. If there are any, nothing was stored.
     public var reused: [TransactionID] = []
 
     public init() {}
 }
 
+/// A payment or a label of an import, by its index in the batch.
 package enum ImportStep {
     case payment(Int)
     case label(Int)
 
-    /// The places of payments and labels, in their common order.
+    /// Returns the payments and labels in their common order.
     package static func all<Label>(payments: Int, labels: [ImportedLabel<Label>]) -> [ImportStep] {
         var steps: [ImportStep] = []
         steps.reserveCapacity(payments + labels.count)
         var next = 0
-        for (place, label) in labels.enumerated() {
+        for (index, label) in labels.enumerated() {
             for payment in next..<label.after { steps.append(.payment(payment)) }
             next = label.after
-            steps.append(.label(place))
+            steps.append(.label(index))
         }
         for payment in next..<payments { steps.append(.payment(payment)) }
         return steps
@@ -104,8 +106,8 @@ extension ImportedLabel: ByteCodable {
     /// Reads the labels that belong among so many payments.
     static func read(_ reader: inout ByteReader, among payments: Int) throws(MalformedBytes) -> [Self] {
         let labels: [Self] = try reader.readArray()
-        let places = labels.map(\.after) + [payments]
-        guard payments + labels.count <= ProposedImport.maximumRows, places == places.sorted() else {
+        let positions = labels.map(\.after) + [payments]
+        guard payments + labels.count <= ProposedImport.maximumRows, positions == positions.sorted() else {
             throw MalformedBytes(offset: reader.offset, reason: "labels that have no place among the payments")
         }
         return labels
@@ -114,9 +116,9 @@ extension ImportedLabel: ByteCodable {
 
 extension ProposedImport: ByteCodable {
     public static let minimumByteCount = 8
-    /// Before the number of records, which is never so large: the courses follow the labels.
+    /// Precedes the number of records, which is never so large, if courses follow the labels.
     private static let coursesMark = UInt32.max
-    /// The same, before the name, with which such a batch begins.
+    /// Begins a batch that has a name, and precedes that name.
     private static let nameMark = UInt32.max - 1
 
     public func encode(into writer: inout ByteWriter) {

@@ -19,12 +19,13 @@ public struct ImportDeletion: Change {
 
     public let target: ImportUndo.Target
     public let heldUsers: [UInt64]
+    /// `PrivacyState.deletions` when the step was made. Like `heldUsers`, it must be the same when the step is applied.
     private let deletions: UInt64
     /// The target's next entry. Nil if it has no more, which ends it.
     package var entry: UInt64?
     package var payments: [Payment] = []
 
-    /// One that has read nothing yet; nil if nothing waits to be deleted.
+    /// Makes a step that has read nothing yet. Returns nil if nothing waits to be deleted.
     public init?(after state: ControlState) {
         guard let first = state.importUndo?.targets.first else { return nil }
         target = first
@@ -32,7 +33,13 @@ public struct ImportDeletion: Change {
         deletions = state.privacy.deletions
     }
 
-    public var byteCount: Int { 256 + 8 * heldUsers.count + 56 * payments.count }
+    /// Estimates, in bytes, of a step without its lists, and of a payment with two references.
+    private static let emptyByteCount = 256
+    private static let paymentByteCount = 56
+
+    public var byteCount: Int {
+        Self.emptyByteCount + MemoryLayout<UInt64>.size * heldUsers.count + Self.paymentByteCount * payments.count
+    }
     public var rowCount: Int { max(payments.count, 1) }
 
     public func resealed(by resealer: Resealer) -> Self { self }

@@ -1,12 +1,12 @@
 public import Basics
 import Detection
 
-/// The progress of undoing imports, from version 0.4 on.
+/// The progress of undoing imports.
 ///
-/// Profiles can't subtract a payment: they keep only the latest ones, running means and what was usual at the time. So an
-/// undo has two stages. First the leader deletes the import's rows, entry by entry (`ImportDeletion`). Then it replays the
-/// history that is left, as a backtest does, and replaces the records that differ (`RebuildStep`). The first stage goes
-/// on where it was under the next leader; the second begins its replay again.
+/// Profiles can't subtract a payment: they keep only the latest ones, running means and what was usual at the time. So
+/// an undo has two stages. First the leader deletes the import's rows, entry by entry (`ImportDeletion`). Then it
+/// replays the history that is left, as a backtest does, and replaces the records that differ (`RebuildStep`). The
+/// first stage goes on where it was under the next leader; the second begins its replay again.
 public struct ImportUndo: Sendable, Equatable {
     /// The entries of one import that are to be deleted.
     public struct Target: Sendable, Equatable {
@@ -17,12 +17,12 @@ public struct ImportUndo: Sendable, Equatable {
         public internal(set) var after: UInt64 = 0
     }
 
-    /// No further undo is taken while so many wait.
+    /// A further undo is refused while so many wait.
     public static let maximumTargets = 100
 
     /// The registry's revision at the latest request. A rebuild that began before that one is void.
     public internal(set) var revision: UInt64
-    /// Oldest first. Without any, the profiles are being rebuilt.
+    /// The imports that are still to be deleted, oldest first. If there are none, the profiles are being rebuilt.
     public internal(set) var targets: [Target]
 }
 
@@ -37,12 +37,19 @@ public enum ImportName {
         return name.allSatisfy { isAlphanumeric($0) || ".-_".contains($0) }
     }
 
-    /// A valid name from any text, such as that of a file, and the time.
+    /// The most characters that `make` uses of its text.
+    private static let maximumStemLength = 64
+    /// The length of "2026-01-31T23:59:59".
+    private static let timeTextLength = 19
+    private static let dateDigits = 8
+    private static let timeOfDayDigits = 6
+
+    /// Makes a valid name from any text, such as the name of a file, and the time.
     public static func make(from text: String, at microseconds: Int64) -> String {
         let words = text.split { !isAlphanumeric($0) && $0 != "_" }.joined(separator: "-")
-        let stem = words.drop { !isAlphanumeric($0) }.prefix(64)
-        let digits = RFC3339.text(microseconds).prefix(19).filter(\.isNumber)
-        return "\(stem.isEmpty ? "import" : stem)-\(digits.prefix(8))-\(digits.suffix(6))"
+        let stem = words.drop { !isAlphanumeric($0) }.prefix(maximumStemLength)
+        let digits = RFC3339.text(microseconds).prefix(timeTextLength).filter(\.isNumber)
+        return "\(stem.isEmpty ? "import" : stem)-\(digits.prefix(dateDigits))-\(digits.suffix(timeOfDayDigits))"
     }
 
     private static func isAlphanumeric(_ character: Character) -> Bool {

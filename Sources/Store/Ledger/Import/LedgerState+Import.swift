@@ -3,33 +3,35 @@ import Detection
 public import Security
 
 /// An import changes the state as if its payments and labels had arrived at their own times, with two exceptions.
-/// `activity` does not count it. Profiles get the entry's time as that of the arrival, because they forget what is later
-/// than an arrival, and the cluster may have newer payments.
+/// `activity` does not count it. Profiles get the entry's time as that of the arrival, because they forget what is
+/// later than an arrival, and the cluster may have newer payments.
 extension LedgerState {
-    /// Whether a database's answer has all that these labels need, although it may lack the newest entries: their payments
-    /// got no label or outcome lately, and none can have been deleted.
+    /// Whether a database's answer has all that these labels need, although it may lack the newest entries: their
+    /// payments got no label or outcome lately, and none can have been deleted.
     public func isComplete(_ stored: KnownPayments, for labels: [ProposedLabel]) -> Bool {
         control.privacy.deletions == 0 && labels.allSatisfy { verdicts[$0.id] == nil && outcomes[$0.id] == nil }
             && isCovered(by: stored, payments: labels.map(\.id))
     }
 
+    /// Whether the index may have the ids of deleted payments, which an import can store again.
     var mayRestoreDeleted: Bool { control.privacy.deletions > 0 }
 
-    /// The ids that memory has for these records or their references, although their payments may have been deleted.
-    /// Only the database knows which were.
+    /// Returns the ids that the index has for these records or their references, although their payments may have been
+    /// deleted. Only the database knows which were.
     public func mayBeDeleted(among records: [ProposedRecord]) -> Set<TransactionID> {
         guard mayRestoreDeleted else { return [] }
         let named: [TransactionID] = records.flatMap(\.references).compactMap { knownKey($0)?.first }
         return Set(records.map(\.id).filter { fingerprint(of: $0) != nil } + named)
     }
 
-    /// The leader's part: drops what was taken before, and judges each payment by all payments and labels before it.
+    /// On the leader, drops what is stored already, and makes an entry of the rest. Each payment is judged with all
+    /// payments and labels before it in the profiles.
     ///
     /// A label counts only if it is later than the latest label of its payment, so an import that comes again changes
-    /// nothing. `stored` must cover what the memories have forgotten, and be complete or have
-    /// waited for the state's entries. Errors are as in `propose`.
+    /// nothing. `stored` must satisfy `isCovered`, and must either satisfy `isComplete` or have waited for the state's
+    /// entries. Errors are as in `propose`.
     ///
-    /// - Parameter deleted: ids that memory has, although their payments were deleted. They are stored again.
+    /// - Parameter deleted: ids that the index has, although their payments were deleted. They are stored again.
     public mutating func proposeImport(
         _ batch: ProposedImport, deleted: Set<TransactionID> = [], stored: KnownPayments,
         nowMicroseconds: Int64, sealer: Sealer, judge: Judge
@@ -41,14 +43,14 @@ extension LedgerState {
         var draft = ImportDraft(bodyReader(sealer, at: time, merchantNames: judge.merchantNames), at: time)
         for step in ImportStep.all(payments: batch.records.count, labels: batch.labels) {
             switch step {
-            case .payment(let place):
-                let record = batch.records[place]
+            case .payment(let index):
+                let record = batch.records[index]
                 let named = record.references.compactMap(knownKey)
                 try draft.add(
-                    record, batch.courses[place],
+                    record, batch.courses[index],
                     known: deleted.contains(record.id) ? nil : fingerprint(of: record.id),
                     holder: named.first { $0.first != record.id && !deleted.contains($0.first) })
-            case .label(let place): try draft.add(batch.labels[place].label, stored)
+            case .label(let index): try draft.add(batch.labels[index].label, stored)
             }
         }
         var outcome = draft.outcome
@@ -69,17 +71,16 @@ extension LedgerState {
             records: decided.records, labels: importedLabels, models: judge.models, name: batch.name)
         return Taken(.import(timeMicroseconds: time, entry), outcome, undo)
     }
-
 }
 
 /// The leader's choice of the payments and labels of an import that go into its entry.
 private struct ImportDraft {
     private var bodies: BodyReader
     private(set) var entry: OpenedPayments
-    /// These two have the payments of `entry`.
+    /// `records` and `courses` have one element for each payment of `entry`, at the same position.
     private(set) var records: [ProposedRecord] = []
     private(set) var courses: [Course] = []
-    private var places: [TransactionID: Int] = [:]
+    private var positions: [TransactionID: Int] = [:]
     private(set) var outcome = ImportOutcome()
     /// The fingerprints of `records` by their references.
     private var references: [IdempotencyKey: UInt64] = [:]
@@ -98,27 +99,28 @@ private struct ImportDraft {
         _ record: ProposedRecord, _ course: Course, known: UInt64?, holder: KnownKey?
     ) throws(LedgerError) {
         let earlier =
-            places[record.id].map { records[$0].fingerprint } ?? record.references.compactMap { references[$0] }.first
+            positions[record.id].map { records[$0].fingerprint }
+            ?? record.references.compactMap { references[$0] }.first
         if let fingerprint = known ?? earlier ?? holder?.fingerprint {
             if fingerprint != record.fingerprint { outcome.reused.append(record.id) }
             return
         }
         entry.events.append(try bodies.event(record.id, record.userKey, record.body, group: 0))
         entry.payments.append(record.indexed)
-        places[record.id] = records.count
+        positions[record.id] = records.count
         for reference in record.references { references[reference] = record.fingerprint }
         records.append(record)
         courses.append(course)
     }
 
-    /// - Parameter stored: completed by memory.
+    /// - Parameter stored: the result of `LedgerState.completing`.
     mutating func add(_ label: ProposedLabel, _ stored: KnownPayments) throws(LedgerError) {
         let payment: KnownPayment
         let event: PaymentEvent
         var before = newest[label.id]
-        if let place = places[label.id] {
-            payment = KnownPayment(undecided: records[place])
-            event = entry.events[place]
+        if let position = positions[label.id] {
+            payment = KnownPayment(undecided: records[position])
+            event = entry.events[position]
         } else if let known = stored.payments[label.id] {
             payment = known
             event = try bodies.event(label.id, known.userKey, known.body, group: 0)
@@ -140,6 +142,6 @@ private struct ImportDraft {
             payment: event, verdict: verdict, previous: previous, labelledAtMicroseconds: label.labelledAtMicroseconds)
         let opened = OpenedLabel(label: new, event: labelEvent.with(new.progress))
         entry.reports.append(
-            OpenedReport(content: .label(opened), after: records.count, undecidedPayment: places[label.id]))
+            OpenedReport(content: .label(opened), after: records.count, undecidedPayment: positions[label.id]))
     }
 }

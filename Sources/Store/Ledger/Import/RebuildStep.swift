@@ -5,8 +5,8 @@ import Raft
 /// Replaces records by those that a replay of the stored history has made: see `ImportUndo`.
 ///
 /// Payments come between the comparison and the step, so the leader leaves out each record that has changed since. The
-/// next pass finds it again. Busy records and the `SharedProfiles` change with every payment. So the last step is taken
-/// only if no entry at all has come since its comparison, and the leader lets proposals wait for that moment.
+/// next pass finds it again. Busy records and the `SharedProfiles` change with every payment. So the last step is
+/// accepted only if no entry at all has come since its comparison, and the leader lets proposals wait for that moment.
 public struct RebuildStep: Change {
     public static let kind = ChangeKind("rebuilds of profiles", tag: 28)
 
@@ -19,19 +19,21 @@ public struct RebuildStep: Change {
         fileprivate let hasPayments: Bool
     }
 
+    /// `ImportUndo.revision` and `PrivacyState.erasureCount` at the comparison. Both must be the same when the step is
+    /// applied.
     private let revision: UInt64
     private let erasures: UInt64
     private var records: [RecordReplacement]
     package private(set) var end: End?
 
-    /// - Parameter state: the committed one with which the records were compared.
+    /// - Parameter state: the committed state with which the records were compared.
     package init(_ records: [RecordReplacement], comparedWith state: LedgerState) {
         revision = state.importUndo?.revision ?? 0
         erasures = state.privacy.erasureCount
         self.records = records
     }
 
-    /// The last step, which must have all records that still differ.
+    /// Makes the last step, which must have all records that still differ.
     package init(
         _ records: [RecordReplacement], comparedWith state: LedgerState, ending wanted: Profiles, budgets: AlertBudgets,
         hasPayments: Bool
@@ -42,7 +44,14 @@ public struct RebuildStep: Change {
             hasPayments: hasPayments)
     }
 
-    public var byteCount: Int { records.reduce(end.map { 8_192 + $0.shared.byteCount } ?? 64) { $0 + $1.byteCount } }
+    /// Estimates, in bytes, of a step and of the last step, both without their records and shared profiles.
+    private static let stepByteCount = 64
+    private static let lastStepByteCount = 8_192
+
+    public var byteCount: Int {
+        let withoutRecords = end.map { Self.lastStepByteCount + $0.shared.byteCount } ?? Self.stepByteCount
+        return records.reduce(withoutRecords) { $0 + $1.byteCount }
+    }
 
     public func resealed(by resealer: Resealer) -> Self { self }
 
@@ -54,7 +63,7 @@ public struct RebuildStep: Change {
         return records.isEmpty ? .unchanged : nil
     }
 
-    /// It must not bring back a customer who was erased since the comparison.
+    /// Refuses the step after any erasure since the comparison, because it must not bring an erased customer back.
     public func apply(to state: inout ControlState, _ entry: ChangeEntry) -> ChangeEffect {
         guard let undo = state.importUndo, undo.revision == revision, undo.targets.isEmpty,
             state.privacy.erasureCount == erasures
@@ -62,7 +71,7 @@ public struct RebuildStep: Change {
         guard let end else { return .changed }
         state.importUndo = nil
         state.budgets = end.budgets
-        // These sums can't tell the import's part from the rest, so they begin again.
+        // These sums can't separate the import's part from the rest, so they begin again.
         state.ruleHits = RuleHits()
         state.reports = ModelReports()
         state.reports.keep(state.registry)

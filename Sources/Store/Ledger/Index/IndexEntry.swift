@@ -14,21 +14,26 @@ struct IndexEntry {
 
     /// Enough to find the entries whose payments an erasure or retention may have deleted.
     struct Payment {
-        /// The customer's key. From version 0.5 on it has only the lower 32 bits, so backups may keep it for a while.
+        /// The customer's key. A new payment gets only its `shortKey`, which backups may keep for a while after an
+        /// erasure. Stored entries may have the whole key.
         let userKey: UInt64
         /// The day on which it occurred, since 1970.
         let day: Int32
-        /// `PrivacyState.deletions` when it was stored. Only a later deletion can have removed it.
+        /// `PrivacyState.deletions` when the payment was stored. Only a later deletion can have removed it.
         let deletions: UInt64
 
-        static func shortKey(ofUser key: UInt64) -> UInt64 { key & 0xFFFF_FFFF }
+        /// A short key has the lower 32 bits of the customer's key.
+        private static let shortKeyMask: UInt64 = 0xFFFF_FFFF
+        private static let dayMicroseconds: Int64 = 86_400_000_000
+
+        static func shortKey(ofUser key: UInt64) -> UInt64 { key & shortKeyMask }
 
         var hasShortKey: Bool { userKey == Self.shortKey(ofUser: userKey) }
 
-        static func day(of microseconds: Int64) -> Int32 { Int32(clamping: microseconds / 86_400_000_000) }
+        static func day(of microseconds: Int64) -> Int32 { Int32(clamping: microseconds / dayMicroseconds) }
     }
 
-    /// The fingerprint of what was sent. For a label's number, its outcome.
+    /// The fingerprint of what was sent. For a label's number, it is the label's outcome.
     let content: UInt64
     var lifetime: Lifetime
     /// The payments of a reference or an Idempotency-Key.
@@ -41,6 +46,10 @@ struct IndexEntry {
 }
 
 extension IndexEntry: ByteCodable {
+    /// Enough bytes for an entry without `payments`, and for one with them.
+    fileprivate static let shortCapacity = 32
+    fileprivate static let longCapacity = 64
+
     func encode(into writer: inout ByteWriter) {
         writer.write(content)
         switch lifetime {
@@ -58,7 +67,7 @@ extension IndexEntry: ByteCodable {
         writer.write(payments.count)
     }
 
-    /// Reads to the end.
+    /// Reads to the end of the bytes, because nothing else shows whether the entry has `payments`.
     init(from reader: inout ByteReader) throws(MalformedBytes) {
         content = try reader.read()
         if try Bool(from: &reader) {
@@ -66,7 +75,13 @@ extension IndexEntry: ByteCodable {
         } else {
             lifetime = .since(try reader.read())
         }
-        payments = reader.isAtEnd ? nil : try (TransactionID(from: &reader), reader.read())
+        guard !reader.isAtEnd else {
+            payments = nil
+            return
+        }
+        let first = try TransactionID(from: &reader)
+        let count = try reader.read(UInt32.self)
+        payments = (first, count)
     }
 }
 
@@ -74,7 +89,8 @@ extension Records {
     subscript(entry key: RecordKey) -> IndexEntry? {
         get { decoded(key) }
         set {
-            var writer = ByteWriter(reservingCapacity: newValue?.payments == nil ? 32 : 64)
+            let capacity = newValue?.payments == nil ? IndexEntry.shortCapacity : IndexEntry.longCapacity
+            var writer = ByteWriter(reservingCapacity: capacity)
             newValue?.encode(into: &writer)
             self[bytes: key] = writer.bytes
         }

@@ -1,7 +1,7 @@
 import Basics
 import Detection
 
-/// A payment as the index takes it.
+/// What the index needs of a payment.
 struct IndexedPayment {
     let id: TransactionID
     let fingerprint: UInt64
@@ -9,7 +9,7 @@ struct IndexedPayment {
     let occurredAtMicroseconds: Int64
     let references: ReferenceKeys
 
-    /// The records that say whether the payments are known.
+    /// Returns the keys of the index that show whether the payments are known.
     static func keys(of payments: some Sequence<IndexedPayment>) -> [RecordKey] {
         payments.reduce(into: []) { keys, payment in
             keys.append(RecordKey(payment.id))
@@ -41,17 +41,22 @@ extension LedgerRecord {
     }
 }
 
-/// The index of ids, references, Idempotency-Keys and labels' numbers. It is in the records, and forgets nothing.
+/// The index of ids, references, Idempotency-Keys and labels' numbers.
+///
+/// The leader must recognise a repetition without asking PostgreSQL. So the index is part of the replicated records,
+/// and evicts nothing for lack of room. Only a log entry removes something from it, such as a `RecordSweep` or an
+/// `ImportDeletion`.
 extension LedgerState {
     package func fingerprint(of id: TransactionID) -> UInt64? { records[entry: RecordKey(id)]?.content }
 
-    /// Whether the payment is newer than so many of `PrivacyState.deletions`.
+    /// Whether the index has the payment, and it was stored when `PrivacyState.deletions` was at least `deletions`.
     public func wasStored(_ id: TransactionID, afterDeletions deletions: UInt64) -> Bool {
         guard case .payment(let payment) = records[entry: RecordKey(id)]?.lifetime else { return false }
         return payment.deletions >= deletions
     }
 
-    /// The reference of a deleted payment stays until the next `RecordSweep`.
+    /// Looks up an Idempotency-Key or a reference. The reference of a deleted payment stays until the next
+    /// `RecordSweep`.
     package func knownKey(_ key: IdempotencyKey) -> KnownKey? {
         guard let entry = records[entry: RecordKey(key)], let payments = entry.payments else { return nil }
         let time: Int64 = if case .since(let start) = entry.lifetime { start } else { 0 }
@@ -77,8 +82,7 @@ extension LedgerState {
 
     mutating func insertID(of payment: IndexedPayment) {
         control.transactionCount += 1
-        records[entry: RecordKey(payment.id)] = payment.entry(
-            deletions: control.privacy.deletions)
+        records[entry: RecordKey(payment.id)] = payment.entry(deletions: control.privacy.deletions)
     }
 
     mutating func insertReferences(of payment: IndexedPayment) {

@@ -43,7 +43,7 @@ package struct StoredKeyRow: Sendable {
 }
 
 extension Records {
-    /// Adds stored rows to the index. An entry that is there already is the newer one.
+    /// Adds stored rows to the index. An entry that the index has already is newer, and stays.
     package mutating func index(
         _ payments: [StoredPaymentRow], _ keys: [StoredKeyRow], afterDeletions deletions: UInt64
     ) {

@@ -3,20 +3,22 @@ public import Detection
 
 /// What became known of a payment afterwards, on its way to the leader.
 public struct ProposedLabel: Sendable, Equatable {
-    /// Its own: a label that has to be carried to the leader again is recognised by it. The ledger remembers the
-    /// numbers of the labels that were taken last, `LedgerConfiguration.labels` of them at most, half at least.
+    /// Identifies the label, so that the leader recognises it if it is sent again. The index keeps the numbers of
+    /// applied labels for at least `IdempotencyKey.lifetimeMicroseconds`.
     public var number: UInt64
-    /// The payment's.
+    /// The payment's id.
     public var id: TransactionID
-    /// Nil takes a label back: see `LedgerState.withdrawal`.
+    /// Nil withdraws a label: see `LedgerState.withdrawal`.
     public let verdict: Verdict?
-    /// Who says so; 1...`maximumSourceLength` characters, none of them a control character.
+    /// Who gives the label. It has 1...`maximumSourceLength` characters, and no control character.
     public let source: String
-    /// When it was found out; microseconds since 1970 UTC, within `PaymentEvent.occurredAtRange`. Or `undated`.
+    /// When the verdict was found out, in microseconds since 1970 UTC and within `PaymentEvent.occurredAtRange`. It may
+    /// be `undated`.
     public var labelledAtMicroseconds: Int64
 
     public static let maximumSourceLength = 64
-    /// In place of a time: the leader dates it, so that the clocks of two nodes can't change the order of two labels.
+    /// Marks a label without a time. The leader dates it, so that the clocks of two nodes can't change the order of two
+    /// labels.
     public static let undated = PaymentEvent.occurredAtRange.upperBound
 
     public init(
@@ -30,7 +32,7 @@ public struct ProposedLabel: Sendable, Equatable {
         self.labelledAtMicroseconds = labelledAtMicroseconds
     }
 
-    /// With this time if it has none.
+    /// Returns the label with this time if it has none.
     public func dated(_ time: Int64) -> ProposedLabel {
         guard labelledAtMicroseconds == Self.undated else { return self }
         return ProposedLabel(number: number, id: id, verdict: verdict, source: source, labelledAtMicroseconds: time)
@@ -39,26 +41,26 @@ public struct ProposedLabel: Sendable, Equatable {
     /// Whether `source` may be a label's.
     public static func isValid(source: String) -> Bool {
         !source.isEmpty && source.hasAtMost(characters: maximumSourceLength)
-            && !source.utf8.contains { $0 < 0x20 || $0 == 0x7F }
+            && !source.utf8.contains(where: ASCIIByte.isControl)
     }
 }
 
 /// What became of a label. Final once the entry that carries it is committed.
 public enum LabelOutcome: UInt8, Sendable, CaseIterable, ByteCodable {
-    /// The payment had none before.
+    /// The payment had no label before.
     case accepted = 0
-    /// The payment had another verdict before, whose effect is taken back.
+    /// The payment had another verdict before, whose effect is undone.
     case changed = 1
     /// The payment has this verdict already. At most its time has changed.
     case unchanged = 2
     case unknownTransaction = 3
-    /// The payment has the other verdict with a later time: nothing was done.
+    /// The payment has the other verdict with a later time, which still counts.
     case outdated = 4
 }
 
-/// Which models judged a payment, and whether they flagged it: decided otherwise than approve.
+/// Which models judged a payment, and whether they flagged it: see `Ruling.isFlagged`.
 public struct JudgedPayment: Sendable, Equatable {
-    /// Nil: rules alone.
+    /// It is nil if the rules alone decided.
     public let model: ModelID?
     public let isFlagged: Bool
     public let shadowModel: ModelID?
@@ -74,26 +76,28 @@ public struct JudgedPayment: Sendable, Equatable {
     }
 }
 
-/// A label as the log and every database hold it, with all that the fold needs of its payment.
+/// A label as the log and every database hold it. It carries all that is needed of its payment, so that a node applies
+/// it without a look-up.
 public struct LedgerLabel: Sendable, Equatable {
-    /// The proposed label's; nil: it is part of a review, which has a number of its own.
+    /// The number of the proposed label. It is nil for labels that need none, such as that of a review, which has a
+    /// number of its own.
     public let number: UInt64?
-    /// The payment's.
+    /// The payment's id.
     public let id: TransactionID
-    /// Of the payment.
+    /// The key of the payment's customer.
     public let userKey: UInt64
-    /// Nil: the payment has no label any more.
+    /// It is nil if the payment has no label any more.
     public let verdict: Verdict?
     /// The payment's verdict by the label before. It equals `verdict` in a label without an effect.
     public let previous: Verdict?
     public let source: String
     public let labelledAtMicroseconds: Int64
     public let judged: JudgedPayment
-    /// The payment's, sealed as in `LedgerRecord`. Empty in those of `LedgerState.keeping`.
+    /// The payment's body, sealed as in `LedgerRecord`. It is empty in the labels of `LedgerState.keeping`.
     public let body: [UInt8]
-    /// See `Decision.course`. Kept only without a verdict, and read only without `progress`.
+    /// See `Decision.course`. It is stored only if there is no verdict, and read only if there is no `progress`.
     public let course: Decision
-    /// From version 0.4 on, if it has a body.
+    /// The leader gives it to every label with a body, but stored labels may lack it.
     public let progress: PaymentProgress?
 
     public init(
@@ -115,7 +119,10 @@ public struct LedgerLabel: Sendable, Equatable {
         self.progress = progress
     }
 
-    var outcome: LabelOutcome { previous == nil ? .accepted : previous == verdict ? .unchanged : .changed }
+    var outcome: LabelOutcome {
+        if previous == nil { return .accepted }
+        return previous == verdict ? .unchanged : .changed
+    }
 }
 
 // MARK: - Between nodes, and in the log
@@ -149,6 +156,8 @@ extension LedgerLabel: ByteCodable {
     private static let shadowFlagged: UInt8 = 16
     private static let hasNumber: UInt8 = 32
     private static let hasProgress: UInt8 = 64
+    private static let knownFlags =
+        hasPrevious | hasModel | flagged | hasShadow | shadowFlagged | hasNumber | hasProgress
 
     public func encode(into writer: inout ByteWriter) {
         writer.write(id.rawValue)
@@ -175,7 +184,9 @@ extension LedgerLabel: ByteCodable {
         userKey = try reader.read()
         verdict = try reader.readVerdict()
         let flags = try reader.read(UInt8.self)
-        guard flags < 128 else { throw MalformedBytes(offset: reader.offset - 1, reason: "unknown flags") }
+        guard flags & ~Self.knownFlags == 0 else {
+            throw MalformedBytes(offset: reader.offset - 1, reason: "unknown flags")
+        }
         number = flags & Self.hasNumber == 0 ? nil : try reader.read()
         previous = flags & Self.hasPrevious == 0 ? nil : try Verdict(from: &reader)
         judged = JudgedPayment(
@@ -193,6 +204,7 @@ extension LedgerLabel: ByteCodable {
 
 extension Verdict: ByteCodable {}
 
+/// Encodes the absence of a verdict. It follows the raw values of `Verdict`.
 private let noVerdict: UInt8 = 2
 
 extension ByteWriter {

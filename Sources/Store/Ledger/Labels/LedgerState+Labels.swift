@@ -7,12 +7,11 @@ struct OpenedLabel {
     let label: LedgerLabel
     /// Nil for a label without a body, which has no effect.
     let event: LabelEvent?
-
 }
 
 extension LedgerState {
-    /// Drops labels that say nothing new, and makes the entry of the rest. One that comes again, because an election
-    /// took the answer away, gets the same answer, and is not applied on top of what was said since.
+    /// On the leader, drops the labels that say nothing new, and makes an entry of the rest. A label that comes again,
+    /// because its answer was lost in an election, gets the same answer and is not applied on top of later labels.
     ///
     /// The label with the latest time counts, and of two with the same time the one that came last.
     ///
@@ -24,19 +23,19 @@ extension LedgerState {
         let time = max(nowMicroseconds, timeMicroseconds)
         var draft = ReportDraft(known, in: self, at: time, sealer: sealer)
         var outcomes: [LabelOutcome] = []
-        var news: [OpenedLabel] = []
+        var newLabels: [OpenedLabel] = []
         for (position, label) in labels.enumerated() {
-            let (outcome, own) = try draft.add(label, at: position, in: self)
+            let (outcome, new) = try draft.add(label, at: position, in: self)
             outcomes.append(outcome)
-            news += own
+            newLabels += new
         }
-        guard !news.isEmpty else { return Taken(outcomes) }
+        guard !newLabels.isEmpty else { return Taken(outcomes) }
 
-        let undo = applyAhead(at: time) { state, mark in state.apply(news, at: time, mark) }
-        return Taken(.labels(timeMicroseconds: time, news.map(\.label)), outcomes, undo)
+        let undo = applyAhead(at: time) { state, mark in state.apply(newLabels, at: time, mark) }
+        return Taken(.labels(timeMicroseconds: time, newLabels.map(\.label)), outcomes, undo)
     }
 
-    /// The second is empty if nothing is to be done.
+    /// Returns the answer to a label, and the labels that the log must hold for it, which may be none.
     func outcome(
         of label: ProposedLabel, _ known: KnownPayments, timeMicroseconds time: Int64
     ) -> (LabelOutcome, [LedgerLabel]) {
@@ -51,7 +50,8 @@ extension LedgerState {
         let isDated = label.labelledAtMicroseconds != ProposedLabel.undated
         if let latest {
             if latest.verdict == label.verdict {
-                // Its time is news: a label with the other verdict may come that is dated between the two.
+                // A later time is worth storing, because a label with the other verdict may come that is dated between
+                // the two.
                 guard isDated, label.labelledAtMicroseconds > latest.labelledAtMicroseconds else {
                     return (.unchanged, keeping(label, beneath: latest, payment, at: time))
                 }
@@ -67,7 +67,8 @@ extension LedgerState {
         return (new.outcome, [new])
     }
 
-    /// The time of a label that is given now. It counts, even if the one before is dated a little ahead.
+    /// Returns the time for an undated label. It is not before the latest label, so the new label counts even if that
+    /// one is dated a little ahead.
     static func date(after latest: LatestLabel?, at time: Int64) -> Int64 {
         let range = PaymentEvent.occurredAtRange
         return min(max(time, latest?.labelledAtMicroseconds ?? .min, range.lowerBound), range.upperBound)

@@ -5,7 +5,7 @@ public import Detection
 /// counters come to the same state whether the label or the outcome is first.
 public struct PaymentProgress: Sendable, Equatable {
     public var ruling: Ruling
-    /// The one that was reported after the payment was stored.
+    /// The outcome that was reported after the payment was stored.
     public let outcome: OutcomeReport?
 
     public init(_ ruling: Ruling, outcome: OutcomeReport? = nil) {
@@ -26,7 +26,7 @@ extension PaymentProgress: ByteCodable {
 }
 
 extension KnownPayment {
-    /// For a label of this payment, which must be completed by memory.
+    /// The progress for a label of this payment, which must come from `LedgerState.completing`.
     var progress: PaymentProgress { PaymentProgress(ruling, outcome: outcome) }
 }
 

@@ -1,21 +1,22 @@
 import Basics
 package import Detection
 
-/// Where a payment's labels come from. An analyst's verdict can be taken back. Every other label is a report, such as a
+/// Where a payment's labels come from. An analyst's verdict can be withdrawn. Every other label is a report, such as a
 /// chargeback, and the last one then counts again.
 package struct LabelSources: Sendable, Equatable {
     package struct Report: Sendable, Equatable {
-        /// Nil: it was taken back.
+        /// It is nil if the report was withdrawn.
         let verdict: Verdict?
         let source: String
         let time: Int64
     }
 
-    /// Begins the source of an analyst's verdict.
+    /// The source of an analyst's verdict begins with this.
     package static let verdictPrefix = "review:"
 
     /// The source of the newest label.
     package var newest: String?
+    /// The newest label that is not an analyst's.
     private(set) var report: Report?
 
     package init() {}
@@ -35,10 +36,10 @@ package struct LabelSources: Sendable, Equatable {
     }
 }
 
-/// `payment` must be completed by memory.
+/// How labels are withdrawn. In both functions, `payment` must come from `completing`.
 extension LedgerState {
-    /// The label that takes the payment's present one back; nil if `source` can't. An analyst takes back any analyst's
-    /// verdict, and another source only its own report.
+    /// Returns the label that withdraws the payment's present one, or nil if `source` can't do that. An analyst can
+    /// withdraw any analyst's verdict, and another source only its own report.
     func withdrawal(
         of id: TransactionID, _ payment: KnownPayment, by source: String, number: UInt64? = nil, at time: Int64
     ) -> LedgerLabel? {
@@ -66,10 +67,11 @@ extension LedgerState {
             let analyst = payment.sources.newest, LabelSources.isAnalyst(analyst)
         else { return [] }
         let isDated = label.labelledAtMicroseconds != ProposedLabel.undated
-        let own = isDated ? label.labelledAtMicroseconds : Self.date(after: latest, at: time)
+        let reportTime = isDated ? label.labelledAtMicroseconds : Self.date(after: latest, at: time)
         if let report = payment.sources.report, report.verdict != nil {
-            let isNews = isDated && own != report.time ? own > report.time : label.verdict != report.verdict
-            guard isNews else { return [] }
+            let isNew =
+                isDated && reportTime != report.time ? reportTime > report.time : label.verdict != report.verdict
+            guard isNew else { return [] }
         }
         func row(_ verdict: Verdict?, _ source: String, _ time: Int64) -> LedgerLabel {
             LedgerLabel(
@@ -77,7 +79,8 @@ extension LedgerState {
                 labelledAtMicroseconds: time, judged: payment.judged, body: [])
         }
         return [
-            row(label.verdict, label.source, own), row(latest.verdict, analyst, max(latest.labelledAtMicroseconds, 0)),
+            row(label.verdict, label.source, reportTime),
+            row(latest.verdict, analyst, max(latest.labelledAtMicroseconds, 0)),
         ]
     }
 }

@@ -3,17 +3,18 @@ public import Detection
 
 /// A report as the log holds it, with all that profiles and counters need of its payment.
 public struct LedgerOutcome: Sendable, Equatable {
-    /// With the code that the payment has afterwards, and without details.
+    /// The report without its details, and with the code that the payment has afterwards.
     public let report: OutcomeReport
     public let userKey: UInt64
     public package(set) var ruling: Ruling
     /// The payment's newest body before this report. Sealed, as in `LedgerRecord`.
     public let body: [UInt8]
-    /// The payment's previous report. Like the next three, from version 0.4 on.
+    /// The payment's previous report.
     public package(set) var earlier: OutcomeReport?
+    /// The verdict of the payment's label at the time of this report.
     public package(set) var verdict: Verdict?
     public package(set) var amendment: Amendment?
-    /// Those of the payment, if this report changes its course. Only the log has them.
+    /// The models' predictions for the payment, if this report changes its course. Only the log has them.
     package var predictions: [ModelPrediction] = []
 
     public init(_ report: OutcomeReport, userKey: UInt64, ruling: Ruling, body: [UInt8]) {
@@ -28,14 +29,14 @@ public struct LedgerOutcome: Sendable, Equatable {
 /// A payment's body again, with the provider's reference and the fields that a report has added.
 ///
 /// The first body stays, because backtests and training must see a payment as it was judged. Everything else reads the
-/// newest body in its place, and so needs no code for late fields. An amendment only adds, so each is longer than the
-/// body before it.
+/// newest body instead, and so needs no code for late fields. An amendment only adds, so each is longer than the body
+/// before it.
 public struct Amendment: Sendable, Equatable {
     /// Sealed, as in `LedgerRecord`.
     public let body: [UInt8]
-    /// Names the payment from now on.
+    /// The provider's reference, if it is new. It names the payment from now on.
     public let reference: IdempotencyKey?
-    /// The payment's, which is stored with each of its references.
+    /// The payment's fingerprint, which is stored with each of its references.
     public let fingerprint: UInt64
 
     package init(body: [UInt8], reference: IdempotencyKey? = nil, fingerprint: UInt64) {
@@ -47,7 +48,7 @@ public struct Amendment: Sendable, Equatable {
 
 extension LedgerOutcome: ByteCodable {
     public static let minimumByteCount = 31
-    /// In the place of the decision: the whole ruling and the parts of version 0.4 follow the body.
+    /// Replaces the byte of the decision if the whole ruling and the optional parts follow the body.
     private static let extendedMark: UInt8 = 128
 
     public func encode(into writer: inout ByteWriter) {

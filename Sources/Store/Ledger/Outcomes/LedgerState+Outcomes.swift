@@ -9,7 +9,8 @@ struct OpenedOutcome {
 }
 
 extension LedgerState {
-    /// Makes the entry of the reports that say something new. `known` and errors are as in `proposeLabels`.
+    /// On the leader, makes an entry of the reports that say something new. `known` and errors are as in
+    /// `proposeLabels`.
     public mutating func proposeOutcomes(
         _ reports: [OutcomeReport], known: KnownPayments, nowMicroseconds: Int64,
         sealer: Sealer
@@ -17,16 +18,16 @@ extension LedgerState {
         let time = max(nowMicroseconds, timeMicroseconds)
         var draft = ReportDraft(known, in: self, at: time, sealer: sealer)
         var results: [ReportResult] = []
-        var news: [OpenedOutcome] = []
+        var newOutcomes: [OpenedOutcome] = []
         for (position, report) in reports.enumerated() {
             let (result, new) = try draft.add(report, at: position, in: self)
             results.append(result)
-            if let new { news.append(new) }
+            if let new { newOutcomes.append(new) }
         }
-        guard !news.isEmpty else { return Taken(results) }
+        guard !newOutcomes.isEmpty else { return Taken(results) }
 
-        let undo = applyAhead(at: time) { state, mark in state.apply(news, mark) }
-        return Taken(.outcomes(timeMicroseconds: time, news.map(\.outcome)), results, undo)
+        let undo = applyAhead(at: time) { state, mark in state.apply(newOutcomes, mark) }
+        return Taken(.outcomes(timeMicroseconds: time, newOutcomes.map(\.outcome)), results, undo)
     }
 
     func open(_ outcomes: [LedgerOutcome], at time: Int64, _ sealer: Sealer) throws(LedgerError) -> [OpenedOutcome] {

@@ -3,13 +3,13 @@ public import Detection
 
 /// The outcome of a stored payment.
 public struct OutcomeReport: Sendable, Equatable {
-    /// The payment's.
+    /// The payment's id.
     public var id: TransactionID
     public let outcome: PaymentOutcome
     /// As `PaymentField.outcomeCode`.
     public let code: String?
-    /// These two are its details, from version 0.4 on. A report has them only on its way to the leader, which seals them
-    /// into an `Amendment`.
+    /// The provider's reference and the fields are the report's details. A report has them only on its way to the
+    /// leader, which seals them into an `Amendment`.
     public let providerReference: String?
     public let fields: OwnFields
 
@@ -30,10 +30,10 @@ public struct OutcomeReport: Sendable, Equatable {
 /// What became of a report. An attempt has one outcome, so a report that comes again can't undo a later one.
 public enum ReportResult: Sendable, Equatable {
     case accepted, unchanged
-    /// The payment has another outcome, or before version 0.4 another code.
+    /// The payment has another outcome.
     case conflict
     case unknownTransaction
-    /// The payment has another value in this field of the API. Like the next two, from version 0.4 on.
+    /// The payment has another value in this field of the API.
     case differs(field: String)
     /// The provider's reference names this other payment.
     case referenceTaken(by: TransactionID)
@@ -54,6 +54,7 @@ extension OutcomeReport: ByteCodable {
     private static let codeFlag: UInt8 = 1
     private static let referenceFlag: UInt8 = 2
     private static let fieldsFlag: UInt8 = 4
+    private static let knownFlags = codeFlag | referenceFlag | fieldsFlag
 
     public func encode(into writer: inout ByteWriter) {
         var flags = code == nil ? 0 : Self.codeFlag
@@ -69,7 +70,9 @@ extension OutcomeReport: ByteCodable {
         id = try reader.next()
         outcome = try reader.next()
         let flags = try reader.read(UInt8.self)
-        guard flags < 8 else { throw MalformedBytes(offset: reader.offset - 1, reason: "unknown flags") }
+        guard flags & ~Self.knownFlags == 0 else {
+            throw MalformedBytes(offset: reader.offset - 1, reason: "unknown flags")
+        }
         code = flags & Self.codeFlag == 0 ? nil : try reader.readString(where: ProposedLabel.isValid(source:))
         providerReference = flags & Self.referenceFlag == 0 ? nil : try reader.readString()
         if flags & Self.fieldsFlag == 0 {

@@ -1,19 +1,21 @@
 import Detection
 package import Security
 
-/// Recognises payments that are sent again with their outcomes, and first requests that such a repetition has overtaken.
+/// Recognises payments that are sent again with their outcomes, and first requests that such a repetition has
+/// overtaken.
 ///
-/// After a time-out a client can't know whether its payment was stored, so it sends it again with all that it has learned
-/// since. The leader compares only fingerprints and refuses that. The receiving node then reads the stored payments and
-/// compares their content here. A record that describes a stored payment gets that payment's fingerprint, so the leader
-/// takes it for a duplicate, and what it adds becomes a report. So ordinary payments pay nothing for this.
+/// After a time-out a client can't know whether its payment was stored, so it sends it again with all that it has
+/// learned since. The leader compares only fingerprints and refuses that. The receiving node then reads the stored
+/// payments and compares their content here. A record that describes a stored payment gets that payment's fingerprint,
+/// so the leader takes it for a duplicate, and what it adds becomes a report. So ordinary payments pay nothing for
+/// this.
 ///
-/// A team's own topic also repeats a payment whenever its row changes, for example with a corrected address. Such an update
-/// describes the stored payment if reference, customer, kind and amount are the same. The payment keeps the values that
-/// it was decided with, and gets the update's outcome.
+/// A team's own topic also repeats a payment whenever its row changes, for example with a corrected address. Such an
+/// update describes the stored payment if reference, customer, kind and amount are the same. The payment keeps the
+/// values that it was decided with, and gets the update's outcome.
 package struct Resending {
     package struct Payment {
-        /// With all that was reported.
+        /// The payment with everything that was reported about it.
         var transaction: Transaction
         let fingerprint: UInt64
 
@@ -24,24 +26,25 @@ package struct Resending {
     }
 
     private var payments: [TransactionID: Payment]
+    /// The payment that has each reference.
     private var holders: [IdempotencyKey: TransactionID]
     private let hasIPFacts: Bool
-    /// The places of the records that are not stored yet.
-    private var newPlaces: [TransactionID: Int] = [:]
+    /// The index in `records` of each payment that is not stored yet.
+    private var newIndexes: [TransactionID: Int] = [:]
 
-    /// All that were added, to be proposed again.
+    /// All records that were added, to be proposed again.
     package private(set) var records: [ProposedRecord] = []
-    /// For each record the payment that it describes; nil if it is new or a conflict.
+    /// For each record, the payment that it describes, or nil if the record is new or a conflict.
     package private(set) var matches: [TransactionID?] = []
-    /// What records add to their payments, with their places.
-    package private(set) var reports: [(place: Int, report: OutcomeReport)] = []
+    /// What records add to their payments, each with the index of its record.
+    package private(set) var reports: [(index: Int, report: OutcomeReport)] = []
     /// The references that belong to another payment than the one that their record describes.
     package private(set) var takenReferences: Set<IdempotencyKey> = []
 
     /// - Parameters:
     ///   - payments: the stored ones that the records may name.
     ///   - holders: which of them has each reference.
-    ///   - hasIPFacts: this node has added `IPFacts` to the records. They are no news about a stored payment.
+    ///   - hasIPFacts: whether this node has added `IPFacts` to the records. They add nothing to a stored payment.
     package init(payments: [TransactionID: Payment], holders: [IdempotencyKey: TransactionID], hasIPFacts: Bool = false)
     {
         self.hasIPFacts = hasIPFacts
@@ -62,6 +65,7 @@ package struct Resending {
             if !isOccurrenceGiven { sent.occurredAtMicroseconds = payment.transaction.occurredAtMicroseconds }
             if hasIPFacts { sent.fields = OwnFields(sent.fields.all.filter { !IPFacts.isLookedUp($0.name) }) }
             if mayBeUpdate, sent.isUpdate(of: payment.transaction) { sent = payment.transaction.updated(by: sent) }
+            // No reference of the record may belong to another payment.
             let isFree = record.references.allSatisfy { holders[$0] ?? named == named }
             let isUnchanged = record.fingerprint == payment.fingerprint || mayBeUpdate && sent == payment.transaction
             if isUnchanged || (isFree && merge(sent, into: named)) {
@@ -74,7 +78,7 @@ package struct Resending {
             }
         } else {
             // A later record of the same request may repeat it.
-            newPlaces[record.id] = records.count
+            newIndexes[record.id] = records.count
             payments[record.id] = Payment(transaction, fingerprint: record.fingerprint)
             for key in record.references { holders[key] = record.id }
         }
@@ -82,22 +86,22 @@ package struct Resending {
         matches.append(match)
     }
 
-    /// Puts the reports about new payments into their records, as if these had come with their outcomes. All reports that
-    /// are left can then be committed before the records.
+    /// Puts the reports about new payments into their records, as if these had come with their outcomes. All reports
+    /// that are left can then be committed before the records.
     /// - Returns: whether there were such reports.
     package mutating func completeNewPayments(_ sealer: Sealer) -> Bool {
         let count = reports.count
         for id in Set(reports.map(\.report.id)) {
-            guard let place = newPlaces[id], let payment = payments[id] else { continue }
-            records[place] = ProposedRecord(
+            guard let index = newIndexes[id], let payment = payments[id] else { continue }
+            records[index] = ProposedRecord(
                 sealing: payment.transaction, id: id, isOccurrenceGiven: true, sealer, sealer.blindIndex)
-            records[place].fingerprint = payment.fingerprint
+            records[index].fingerprint = payment.fingerprint
         }
-        reports = reports.filter { newPlaces[$0.report.id] == nil }
+        reports = reports.filter { newIndexes[$0.report.id] == nil }
         return reports.count < count
     }
 
-    /// False if the two contradict each other.
+    /// Adds what is new in `sent` to the payment, as a report. Returns false if the two contradict each other.
     private mutating func merge(_ sent: Transaction, into id: TransactionID) -> Bool {
         guard var stored = payments[id]?.transaction, sent.isSameAttempt(as: stored),
             let outcome = (sent.outcome ?? stored.outcome).flatMap({ PaymentOutcome(name: $0) })
@@ -106,7 +110,7 @@ package struct Resending {
             id: id, outcome: outcome, code: sent.outcomeCode, providerReference: sent.providerReference,
             fields: sent.fields)
         let result = stored.add(report)
-        // Only an outcome brings news.
+        // A record without an outcome can't add anything.
         guard result == .accepted, sent.outcome != nil else { return result == .unchanged }
         payments[id]?.transaction = stored
         reports.append((records.count, report))
@@ -119,7 +123,7 @@ extension Transaction {
         reference == stored.reference && userID == stored.userID && kind == stored.kind && amount == stored.amount
     }
 
-    /// With the update's outcome, and with those of its details that this payment lacks.
+    /// Returns the payment with the update's outcome. Its `fields` are only those of the update that the payment lacks.
     fileprivate func updated(by update: Transaction) -> Transaction {
         guard update.outcome != nil else { return self }
         var result = self

@@ -1,8 +1,8 @@
 import Detection
 
-/// What reports do to a payment: they add what is missing, and change nothing.
+/// Reports add to a payment what it lacks, and never change a value that it has.
 extension Transaction {
-    /// With the outcome and the code of its newest stored report.
+    /// Returns the payment with the outcome and the code of its newest stored report.
     public func with(_ report: OutcomeReport?) -> Transaction {
         guard let report else { return self }
         var reported = self
@@ -11,7 +11,7 @@ extension Transaction {
         return reported
     }
 
-    /// Changes nothing unless the result is `accepted`.
+    /// Merges the report into the payment. It changes nothing unless the result is `accepted`.
     package mutating func add(_ report: OutcomeReport) -> ReportResult {
         guard outcome ?? report.outcome.name == report.outcome.name else { return .conflict }
         var merged = self

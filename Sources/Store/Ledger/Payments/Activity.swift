@@ -1,14 +1,22 @@
 public import Basics
 import Detection
 
-/// How many payments the cluster has taken over time, by decision. The time is that of the log entry.
+/// Counts the payments that the cluster has accepted over time, by decision. A payment counts at the time of its log
+/// entry.
 public struct Activity: Sendable, Equatable {
     public enum Step: String, Sendable, CaseIterable {
         case minute, hour
 
-        public var microseconds: Int64 { self == .minute ? 60_000_000 : 3_600_000_000 }
-        /// The steps of a day, or of 90 days.
-        public var kept: Int { self == .minute ? 1_440 : 2_160 }
+        private static let minuteMicroseconds: Int64 = 60_000_000
+        private static let hourMicroseconds: Int64 = 3_600_000_000
+        /// Minutes are kept for a day.
+        private static let minutesKept = 24 * 60
+        /// Hours are kept for 90 days.
+        private static let hoursKept = 90 * 24
+
+        public var microseconds: Int64 { self == .minute ? Self.minuteMicroseconds : Self.hourMicroseconds }
+        /// The number of steps that are kept.
+        public var kept: Int { self == .minute ? Self.minutesKept : Self.hoursKept }
     }
 
     public struct Payments: Sendable, Equatable {
@@ -34,40 +42,43 @@ public struct Activity: Sendable, Equatable {
         return (first * step.microseconds, (first...last).map { ring[$0] })
     }
 
-    mutating func note(_ records: some Sequence<LedgerRecord>, at time: Int64) {
-        minutes.note(records, at: time)
-        hours.note(records, at: time)
+    mutating func count(_ records: some Sequence<LedgerRecord>, at time: Int64) {
+        minutes.count(records, at: time)
+        hours.count(records, at: time)
     }
 }
 
-/// The payments of the latest steps. A step takes the place of the one that is a whole ring older, so an entry changes one
-/// place, however far the time has jumped.
+/// A ring buffer with the payments of the latest steps.
+///
+/// A step overwrites the slot of the step that is a whole ring older. Each slot names its step, so a stale slot reads
+/// as empty and needs no clearing. An entry therefore changes one slot, however far the time has jumped.
 private struct ActivityRing: Sendable, Equatable {
-    struct Place: Sendable, Equatable {
+    struct Slot: Sendable, Equatable {
         /// The number of the step since 1970.
         var step: Int64 = 0
         var payments = Activity.Payments()
     }
 
     private let step: Activity.Step
-    private var places: [Place]
-    /// Counts instead of its place. Every entry changes a copy of the state, and would otherwise copy all places.
-    private var latest: Place?
+    private var slots: [Slot]
+    /// The newest step, which overrides its element of `slots`. It is kept apart because every entry changes a copy of
+    /// the state, and would otherwise copy all slots.
+    private var latest: Slot?
 
     init(_ step: Activity.Step) {
         self.step = step
-        places = [Place](repeating: Place(), count: step.kept)
+        slots = [Slot](repeating: Slot(), count: step.kept)
     }
 
-    private func position(of number: Int64) -> Int { Int(number % Int64(places.count)) }
+    private func position(of number: Int64) -> Int { Int(number % Int64(slots.count)) }
 
     subscript(number: Int64) -> Activity.Payments {
         let index = position(of: number)
-        let place = if let latest, position(of: latest.step) == index { latest } else { places[index] }
-        return place.step == number ? place.payments : Activity.Payments()
+        let slot = if let latest, position(of: latest.step) == index { latest } else { slots[index] }
+        return slot.step == number ? slot.payments : Activity.Payments()
     }
 
-    mutating func note(_ records: some Sequence<LedgerRecord>, at time: Int64) {
+    mutating func count(_ records: some Sequence<LedgerRecord>, at time: Int64) {
         let number = time / step.microseconds
         var payments = self[number]
         for record in records {
@@ -78,19 +89,19 @@ private struct ActivityRing: Sendable, Equatable {
             case .challenge: payments.challenge &+= 1
             }
         }
-        if let latest, latest.step != number { places[position(of: latest.step)] = latest }
-        latest = Place(step: number, payments: payments)
+        if let latest, latest.step != number { slots[position(of: latest.step)] = latest }
+        latest = Slot(step: number, payments: payments)
     }
 
-    /// The places that have payments.
-    private var filled: [Place] {
-        var places = places
-        if let latest { places[position(of: latest.step)] = latest }
-        return places.filter { $0.payments != Activity.Payments() }
+    /// The slots that have payments.
+    private var filled: [Slot] {
+        var slots = slots
+        if let latest { slots[position(of: latest.step)] = latest }
+        return slots.filter { $0.payments != Activity.Payments() }
     }
 
     static func == (left: Self, right: Self) -> Bool {
-        (left.latest == right.latest && left.places == right.places) || left.filled == right.filled
+        (left.latest == right.latest && left.slots == right.slots) || left.filled == right.filled
     }
 }
 
@@ -110,23 +121,32 @@ extension Activity: ByteCodable {
         try hours.decode(from: &reader)
     }
 
-    /// They stand apart, because version 0.2 has none.
+    /// A checkpoint has the counts of challenges in a part of their own: see `ControlState.parts`.
     func encodeChallenges(into writer: inout ByteWriter) { writer.put(minutes.challenges, hours.challenges) }
 
     mutating func decodeChallenges(from reader: inout ByteReader) throws(MalformedBytes) {
-        (minutes.challenges, hours.challenges) = try (reader.next(), reader.next())
+        let ofMinutes: [UInt64] = try reader.next()
+        let ofHours: [UInt64] = try reader.next()
+        minutes.challenges = ofMinutes
+        hours.challenges = ofHours
     }
 }
 
 extension ActivityRing {
-    /// The step in the upper half of each number, and its count in the lower one.
+    /// The width in bits of the count in an element of `challenges`.
+    private static let countBits: UInt64 = 32
+
+    /// One number for each step that has challenges, with the step in its upper half and the count in its lower half.
     var challenges: [UInt64] {
         get {
-            filled.filter { $0.payments.challenge > 0 }.map { UInt64($0.step) << 32 | UInt64($0.payments.challenge) }
+            filled.filter { $0.payments.challenge > 0 }.map {
+                UInt64($0.step) << Self.countBits | UInt64($0.payments.challenge)
+            }
         }
         set {
             for number in newValue {
-                places[position(of: Int64(number >> 32))].payments.challenge = UInt32(truncatingIfNeeded: number)
+                let step = Int64(number >> Self.countBits)
+                slots[position(of: step)].payments.challenge = UInt32(truncatingIfNeeded: number)
             }
         }
     }
@@ -134,14 +154,14 @@ extension ActivityRing {
     func encode(into writer: inout ByteWriter) { writer.writeArray(filled) }
 
     mutating func decode(from reader: inout ByteReader) throws(MalformedBytes) {
-        for place in try reader.readArray(of: Place.self, atMost: places.count) {
-            guard place.step >= 0 else { throw MalformedBytes(offset: reader.offset, reason: "a time before 1970") }
-            places[position(of: place.step)] = place
+        for slot in try reader.readArray(of: Slot.self, atMost: slots.count) {
+            guard slot.step >= 0 else { throw MalformedBytes(offset: reader.offset, reason: "a time before 1970") }
+            slots[position(of: slot.step)] = slot
         }
     }
 }
 
-extension ActivityRing.Place: ByteCodable {
+extension ActivityRing.Slot: ByteCodable {
     static var minimumByteCount: Int { 20 }
 
     func encode(into writer: inout ByteWriter) { writer.put(step, payments.approve, payments.review, payments.block) }

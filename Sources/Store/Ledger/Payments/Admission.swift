@@ -2,50 +2,65 @@ import Basics
 import Detection
 import Security
 
-/// The leader's choice of the payments that go into an entry. It only reads the state.
+/// Chooses, on the leader, the payments that go into a new entry. It only reads the state.
+///
+/// Clients and nodes send a payment again when they get no answer, but the log must hold it once. So the leader looks
+/// up each id, reference and Idempotency-Key, first in the entry so far and then in the state's index. Followers rely
+/// on that, and refuse an entry that repeats an id.
 ///
 /// For each group, in order:
 /// 1. A key less than 24 hours old decides: `duplicateKey` for the same content, else `keyReused`.
 /// 2. An id that is known with other content refuses the whole group (`idReused`), whether it is known from an earlier
-///    entry, an earlier group or the group itself. With the same content the record is a `duplicate`. The same goes for the
-///    reference of a record whose id is new.
+///    entry, an earlier group or the group itself. With the same content the record is a `duplicate`. The same goes for
+///    the reference of a record whose id is new.
 /// 3. All other records are new.
 ///
-/// A group from a stream is admitted if each of its partitions goes on where the group begins. A record whose id is known
-/// with other content then becomes a dead letter, and one that waited while its customer was erased is dropped.
+/// A group from a stream is admitted if it begins at the next offset of each of its partitions. A record whose id is
+/// known with other content then becomes a dead letter. A record that was still unread when its customer was erased is
+/// dropped.
 ///
 /// `Admission+Reports` does the same for the outcomes and labels of a group.
 ///
-/// A new key is recorded even if every record of its group is a duplicate. So a key always comes back with the same answer,
-/// or is refused with other content.
+/// A new key is recorded even if every record of its group is a duplicate. So a key always comes back with the same
+/// answer, or is refused with other content.
 struct Admission {
     var entry: OpenedPayments
-    /// The payments of `entry`.
+    /// The payments of `entry`, at the same positions.
     private(set) var records: [ProposedRecord] = []
     /// The positions of the payments that may have overtaken unread records.
     private(set) var outOfOrder: [Range<Int>] = []
 
     private enum RecordFate: Equatable {
-        case new, dropped, erased, idReused, referenceReused
+        case new
+        /// The id is known with the same content.
+        case dropped
+        /// The customer was erased while the record was unread in its stream.
+        case erased
+        /// The id or a reference is known with other content.
+        case idReused, referenceReused
+        /// The id is new, but a reference names this payment, which has the same content.
         case duplicateOf(TransactionID)
 
         var isReuse: Bool { self == .idReused || self == .referenceReused }
     }
 
+    /// In each case, `positions` are those of the group's new payments in the entry.
     private enum GroupFate {
+        /// The group adds nothing to the entry, and its answer is known.
         case answered(GroupOutcome)
         case admitted([RecordFate], key: LedgerKey?, positions: Range<Int>)
         case reported(AdmittedReports, positions: Range<Int>)
         case streamed(ProposedGroup, [StreamOrigin], StreamReceipt, AdmittedReports, positions: Range<Int>)
     }
 
+    /// One for each group, in the order of the groups.
     private var fates: [GroupFate] = []
-    /// It also has the ids, references and keys of the entry so far.
+    /// Admits the reports. It also holds the ids, references and keys of the entry so far.
     var draft: ReportDraft
-    /// The positions of `records`, as far as reports have needed them.
+    /// The position of each of `records` by its id. It is filled only when a group has reports.
     var positions: [TransactionID: Int] = [:]
     private var movesStreams = false
-    /// As the entry so far leaves them.
+    /// The offsets of the streams, including the groups that were admitted so far.
     private var streams: StreamOffsets
     private var bodies: BodyReader
     private let sealer: Sealer
@@ -80,7 +95,8 @@ struct Admission {
         entry.bodies = bodies.opened
     }
 
-    var hasNews: Bool { !entry.payments.isEmpty || !entry.keys.isEmpty || !entry.reports.isEmpty || movesStreams }
+    /// Whether the entry would change the state. If not, the leader proposes nothing.
+    var hasChanges: Bool { !entry.payments.isEmpty || !entry.keys.isEmpty || !entry.reports.isEmpty || movesStreams }
 
     // MARK: Groups
 
@@ -154,18 +170,19 @@ struct Admission {
         return .streamed(group, origins, receipt, reports, positions: positions)
     }
 
-    /// Forgets all records of a group in which an id or a reference belongs to other content. Nil for other groups.
+    /// Returns the refusal of a group in which an id or a reference belongs to other content, and removes all of its
+    /// records from the draft. Returns nil for any other group.
     private mutating func refuseReuse(in group: ProposedGroup, _ fates: [RecordFate]) -> GroupOutcome? {
         guard let conflict = fates.first(where: \.isReuse) else { return nil }
         for (record, fate) in zip(group.records, fates) where fate == .new {
             draft.own.ids[record.id] = nil
             for reference in record.references { draft.own.keys[reference] = nil }
         }
-        let reused = zip(group.records, fates).filter { $1 == conflict }.map(\.0.id)
+        let reused = zip(group.records, fates).filter { _, fate in fate == conflict }.map { record, _ in record.id }
         return conflict == .idReused ? .idReused(reused) : .referenceReused(reused)
     }
 
-    /// What erasures leave of a letter.
+    /// Returns what erasures leave of a dead letter, or nil if it concerns an erased customer.
     ///
     /// - Parameter erased: see `UnreadErasures.ends`.
     private func remainder(of letter: DeadLetter, in partition: StreamPartition, _ erased: [UInt64: Int64])
@@ -200,7 +217,8 @@ struct Admission {
 
     // MARK: Records
 
-    /// Remembers the record if it is new.
+    /// Decides whether the record is new. If so, adds its id and references to the draft, where later records find
+    /// them.
     private mutating func admit(_ record: ProposedRecord, _ state: LedgerState) -> RecordFate {
         if let fingerprint = draft.own.ids[record.id] ?? state.fingerprint(of: record.id) {
             return fingerprint == record.fingerprint ? .dropped : .idReused
@@ -219,27 +237,27 @@ struct Admission {
 
     // MARK: Results
 
-    /// What the log holds.
+    /// Returns the groups as the log holds them.
     ///
     /// - Parameter decided: `records` with their decisions.
-    /// - Parameter reports: the entry's, with those decisions too.
+    /// - Parameter reports: the entry's reports, completed with those decisions.
     func groups(with decided: [LedgerRecord], _ reports: [LedgerReport]) -> [LedgerGroup] {
         func own(_ admitted: AdmittedReports, from first: Int) -> [LedgerReport] {
             reports[admitted.positions].map { LedgerReport($0.content, after: $0.after - first) }
         }
-        var news: [LedgerGroup] = []
+        var newGroups: [LedgerGroup] = []
         for fate in fates {
             switch fate {
             case .answered: break
             case .admitted(_, let key, let positions):
                 guard key != nil || !positions.isEmpty else { break }
-                news.append(LedgerGroup(key: key, records: Array(decided[positions])))
+                newGroups.append(LedgerGroup(key: key, records: Array(decided[positions])))
             case .reported(let admitted, let positions):
                 guard !admitted.positions.isEmpty else { break }
-                news.append(LedgerGroup(key: nil, records: [], reports: own(admitted, from: positions.lowerBound)))
+                newGroups.append(LedgerGroup(key: nil, records: [], reports: own(admitted, from: positions.lowerBound)))
             case .streamed(let group, let origins, _, let admitted, let positions):
                 for (index, range) in group.ranges(settling: settled(among: admitted, decided)).enumerated() {
-                    news.append(
+                    newGroups.append(
                         LedgerGroup(
                             source: range, records: index == 0 ? Array(decided[positions]) : [],
                             deadLetters: origins[index].deadLetters,
@@ -247,10 +265,10 @@ struct Admission {
                 }
             }
         }
-        return news
+        return newGroups
     }
 
-    /// The answer to each group.
+    /// Returns the answer to each group.
     ///
     /// Both parameters have one element for each of `records`.
     func outcomes(with judged: [Judge.Judged], _ decided: [LedgerRecord]) -> [GroupOutcome] {

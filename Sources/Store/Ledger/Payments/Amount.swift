@@ -8,20 +8,20 @@ public struct Amount: Hashable, Sendable, CustomStringConvertible {
 
     public static let maximumMinorUnits = PaymentEvent.maximumAmountMinor
 
-    /// That of an event such as a login.
+    /// The amount of an event that moves no money, such as a login.
     public static let noMoney = Amount(minorUnits: 0, currency: Currency(tag: .noMoney, exponent: 0))!
 
-    /// Nil outside the range.
+    /// Returns nil unless `minorUnits` is within `0...maximumMinorUnits`.
     public init?(minorUnits: Int64, currency: Currency) {
         guard 0...Self.maximumMinorUnits ~= minorUnits else { return nil }
         self.minorUnits = minorUnits
         self.currency = currency
     }
 
-    /// A decimal number as JSON writes it, also with an exponent: "1.25E7" JPY is 12,500,000 JPY. Exact to the minor
-    /// unit, because it never becomes a binary number.
+    /// Parses a decimal number as JSON writes it, also with an exponent: "1.25E7" JPY is 12,500,000 JPY. The result is
+    /// exact to the minor unit, because it never becomes a floating-point number.
     ///
-    /// Decimals beyond the currency's own are taken only where they are zero: "10.500" EUR is 10.50 EUR. Throws an
+    /// Decimals beyond the currency's own are accepted only if they are zero: "10.500" EUR is 10.50 EUR. Throws an
     /// `InvalidField` of field "amount": for a sign, other characters, decimals that the currency does not have, or a
     /// sum beyond the maximum.
     public static func parse(
@@ -33,20 +33,20 @@ public struct Amount: Hashable, Sendable, CustomStringConvertible {
         let wanted = whole + Int(currency.exponent)
         // A value within the maximum times ten plus nine fits an Int64, so checking after each digit never overflows.
         var units: Int64 = 0
-        var place = 0
+        var digitCount = 0
         for byte in text[..<end] where byte != UInt8(ascii: ".") {
-            if place < wanted {
-                units = units * 10 + Int64(byte & 15)
+            if digitCount < wanted {
+                units = units * 10 + Int64(byte & digitValueMask)
                 guard units <= maximumMinorUnits else { throw tooLarge(currency) }
             } else if byte != UInt8(ascii: "0") {
                 throw invalid("must have at most \(currency.exponent) decimals in \(currency.code)")
             }
-            place += 1
+            digitCount += 1
         }
-        while place < wanted, units > 0 {
+        while digitCount < wanted, units > 0 {
             units *= 10
             guard units <= maximumMinorUnits else { throw tooLarge(currency) }
-            place += 1
+            digitCount += 1
         }
         return Amount(minorUnits: units, currency: currency)!
     }
@@ -54,8 +54,13 @@ public struct Amount: Hashable, Sendable, CustomStringConvertible {
     /// Whether the text is a number that may be an amount in some currency.
     package static func isNumber(_ text: UnsafeRawBufferPointer) -> Bool { measure(text) != nil }
 
-    /// Where the digits end, and how many of them stand before the point where the exponent puts it: 4 and 3 for
-    /// "1.25E2". Nil: not a number, or one with a sign.
+    /// The bits of an ASCII digit that hold its value.
+    private static let digitValueMask: UInt8 = 0x0F
+    /// Larger exponents count as this one, so that they can't overflow. No amount has so many digits.
+    private static let maximumExponent = 1 << 20
+
+    /// Returns where the digits end, and how many of them are before the point once the exponent has moved it: 4 and 3
+    /// for "1.25E2". Returns nil if the text is no number or has a sign.
     private static func measure(_ text: UnsafeRawBufferPointer) -> (end: Int, whole: Int)? {
         let whole = digits(text, from: 0)
         guard whole > 0 else { return nil }
@@ -66,19 +71,18 @@ public struct Amount: Hashable, Sendable, CustomStringConvertible {
             end += 1 + decimals
         }
         guard end < text.count else { return (end, whole) }
-        guard text[end] | 0x20 == UInt8(ascii: "e") else { return nil }
+        guard text[end] | ASCIIByte.lowercaseBit == UInt8(ascii: "e") else { return nil }
         var start = end + 1
         let isNegative = start < text.count && text[start] == UInt8(ascii: "-")
         if isNegative || (start < text.count && text[start] == UInt8(ascii: "+")) { start += 1 }
         guard start < text.count, start + digits(text, from: start) == text.count else { return nil }
-        // No amount has so many digits.
-        let exponent = text[start...].reduce(0) { min($0 * 10 + Int($1 & 15), 1 << 20) }
+        let exponent = text[start...].reduce(0) { min($0 * 10 + Int($1 & digitValueMask), maximumExponent) }
         return (end, isNegative ? whole - exponent : whole + exponent)
     }
 
     private static func digits(_ text: UnsafeRawBufferPointer, from start: Int) -> Int {
         var end = start
-        while end < text.count, text[end] &- 0x30 < 10 { end += 1 }
+        while end < text.count, ASCIIByte.isDigit(text[end]) { end += 1 }
         return end - start
     }
 
@@ -110,7 +114,10 @@ public struct Currency: Hashable, Sendable, CustomStringConvertible {
     /// Decimals of the minor unit: 0 (JPY), 2 (EUR), 3 (KWD) or 4 (CLF).
     public let exponent: UInt8
 
-    /// Nil unless `code` is a known code, in capital or small letters.
+    /// The number of letters in a code.
+    private static let codeLength = 3
+
+    /// Returns nil unless `code` is a known code, in capital or small letters.
     public init?(_ code: some StringProtocol) {
         guard let currency = Array(code.utf8).withUnsafeBytes({ Currency(utf8: $0) }) else { return nil }
         self = currency
@@ -118,12 +125,15 @@ public struct Currency: Hashable, Sendable, CustomStringConvertible {
 
     /// As `init(_:)`, from bytes.
     public init?(utf8 code: UnsafeRawBufferPointer) {
-        guard code.count == 3 else { return nil }
-        // Small letters differ from capitals in one bit.
-        self.init(tag: CurrencyTag(rawValue: code.reduce(0) { $0 << 8 | UInt32($1 & 0xDF) }))
+        guard code.count == Self.codeLength else { return nil }
+        let capitals: UInt32 = code.reduce(0) { $0 << 8 | UInt32($1 & ~ASCIIByte.lowercaseBit) }
+        self.init(tag: CurrencyTag(rawValue: capitals))
     }
 
-    fileprivate init(tag: CurrencyTag, exponent: UInt8) { (self.tag, self.exponent) = (tag, exponent) }
+    fileprivate init(tag: CurrencyTag, exponent: UInt8) {
+        self.tag = tag
+        self.exponent = exponent
+    }
 
     public init?(tag: CurrencyTag) {
         guard let exponent = tag.exponent else { return nil }

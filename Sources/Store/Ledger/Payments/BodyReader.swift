@@ -2,17 +2,21 @@ import Basics
 package import Detection
 package import Security
 
-/// Opens sealed bodies one after the other into the same memory.
+/// Decrypts sealed bodies and decodes their events. It reuses one buffer for all of them.
 package struct BodyReader: Sendable {
+    /// The most bytes that `keepBodies` reserves for each body, so that one large sample does not reserve too much.
+    private static let maximumReservedBodyBytes = 1_024
+
     private let sealer: Sealer
     private var plain: [UInt8] = []
     /// Gives events the keys of merchants' names, which lists may hold.
     private let merchantNames: BlindIndex?
-    /// The time of the entry with the bodies; nil leaves the time as the payment gives it, and leaves out the channel.
+    /// The time of the entry that has the bodies. With nil, an event keeps the time that its payment gives, and has no
+    /// channel.
     package var arrival: Int64?
-    /// Events get their texts.
+    /// Whether events get the texts of their payments.
     package var readsTexts: Bool
-    /// Nil unless `keepBodies` has begun it.
+    /// The bodies that were decrypted since `keepBodies`. It is nil if they are not kept.
     private(set) var opened: OpenedBodies?
 
     package init(sealer: Sealer, merchantNames: BlindIndex? = nil, arrival: Int64? = nil, readsTexts: Bool = false) {
@@ -22,15 +26,16 @@ package struct BodyReader: Sendable {
         self.arrival = arrival
     }
 
-    /// Keeps what it opens from now on, if so many payments are worth it.
+    /// Keeps the bodies that it decrypts from now on, if `count` payments are enough for the `BodyHandover`.
     ///
     /// - Parameter sample: one of the sealed bodies, for their size.
     mutating func keepBodies(count: Int, like sample: [UInt8]?) {
         guard count >= BodyHandover.leastPayments else { return }
-        opened = OpenedBodies(reserving: count * min(sample?.count ?? 0, 1_024))
+        opened = OpenedBodies(reserving: count * min(sample?.count ?? 0, Self.maximumReservedBodyBytes))
     }
 
-    /// Keeps what another reader has opened. Without that it keeps nothing more, because the bodies would have a gap.
+    /// Appends the bodies that another reader has decrypted. Given nil, it drops all bodies and keeps no more, because
+    /// they would have a gap.
     mutating func keep(_ others: OpenedBodies?) {
         if let others { opened?.append(others) } else { opened = nil }
     }
@@ -78,7 +83,8 @@ package struct BodyReader: Sendable {
             becomes: after.with(outcome.report))
     }
 
-    /// The event in `body`, which must be that of the user and the id around it.
+    /// Returns the event in `body`. Throws unless the body was sealed for `id` and belongs to the customer with
+    /// `userKey`.
     package mutating func event(
         _ id: TransactionID, _ userKey: UInt64, _ body: [UInt8], group: Int
     ) throws(LedgerError) -> PaymentEvent {

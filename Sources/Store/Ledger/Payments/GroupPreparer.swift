@@ -2,13 +2,18 @@ import Basics
 import Detection
 package import Security
 
-/// Does for a group, on any thread, what needs no turn: it opens the bodies, plans the events and fetches their records.
+/// Does a part of the leader's work for a group in advance, on any thread.
+///
+/// The state takes one proposal at a time, so the work on it limits the leader's throughput. Decrypting the bodies,
+/// planning the events and fetching their records need no exclusive access to the state, so they can run in parallel
+/// before the group is proposed.
 package struct GroupPreparer: Sendable {
     fileprivate let reader: BodyReader
     fileprivate let events: EventPreparer
     fileprivate let registry: DetectionRegistry.Identity
 
-    /// Leaves an unusual group as it is, such as one with a body that can't be opened. Its turn decides about that.
+    /// Leaves an unusual group unprepared, such as one with a body that can't be opened. `Admission` then deals with
+    /// it.
     package func prepare(_ group: inout ProposedGroup, nowMicroseconds now: Int64) {
         var reader = reader
         reader.arrival = now
@@ -16,7 +21,8 @@ package struct GroupPreparer: Sendable {
         var opened: [PaymentEvent] = []
         opened.reserveCapacity(group.records.count)
         for record in group.records {
-            // A time far ahead has given way to `now`, and must give way to the entry's time instead.
+            // A time too far ahead was replaced by `now`, but must be replaced by the entry's time, which is not known
+            // yet.
             guard let event = try? reader.event(record.id, record.userKey, record.body, group: 0),
                 event.occurredAtMicroseconds != now
             else { return }
@@ -28,13 +34,13 @@ package struct GroupPreparer: Sendable {
             events.prepare(opened, with: keys + named), keys: keys + named, bodies: reader.opened, by: self.reader)
     }
 
-    /// False if the state has another view of its store by now, or other rules.
+    /// Returns false if the state has another view of its store by now, or another registry.
     package func isCurrent(in state: borrowing LedgerState) -> Bool {
         events.stored === state.records.stored && registry === state.control.registry.identity
     }
 }
 
-/// The work of a `GroupPreparer`. It changes no result, and stays on the leader.
+/// The result of a `GroupPreparer`. It only saves time: the entry is the same without it. It never leaves the leader.
 final class PreparedGroup: Sendable {
     let events: PreparedEvents
     /// The keys of the index that the group needs.
@@ -49,7 +55,7 @@ final class PreparedGroup: Sendable {
         self.reader = reader
     }
 
-    /// False if the rules have come to need other parts of a body.
+    /// Returns false if the rules now need other parts of a body than were read.
     func suits(_ current: BodyReader) -> Bool { reader.readsSameParts(as: current) }
 }
 

@@ -1,18 +1,18 @@
 package import Detection
 
-/// What the operator's databases say of an IP address. From version 0.4 on.
+/// What the operator's databases say of an IP address.
 ///
-/// The node that receives a payment looks its address up once, and stores the result as own fields. So all nodes, backtests
-/// and trainings read the same values, whichever files they have later.
+/// The node that receives a payment looks its address up once, and stores the result as own fields. So all nodes,
+/// backtests and trainings read the same values, whichever files they have later.
 public struct IPFacts: Sendable, Equatable {
-    /// In the order of the facts.
+    /// The names of the own fields, in the order of the properties below.
     public static let fieldNames = ["ip_country", "ip_provider", "ip_asn", "ip_vpn", "ip_tor", "ip_hosting"]
 
-    /// Two letters.
+    /// The country's code of two letters.
     public var country: String?
     /// The name of the network's operator.
     public var provider: String?
-    /// The number of the autonomous system. It and the flags count from version 0.5 on.
+    /// The number of the autonomous system.
     public var network: UInt32?
     /// A flag is nil if no database has such flags.
     public var isVPN: Bool?
@@ -24,7 +24,8 @@ public struct IPFacts: Sendable, Equatable {
         self.provider = provider
     }
 
-    /// The first database that has a fact counts, and any that raises a flag.
+    /// Adds the facts of a later database. The first database that has a fact counts, but any database can raise a
+    /// flag.
     public mutating func complete(with later: IPFacts) {
         country = country ?? later.country
         provider = provider ?? later.provider
@@ -43,6 +44,7 @@ public struct IPFacts: Sendable, Equatable {
         }
     }
 
-    /// An outcome may have another value in such a field than its payment, because databases differ.
+    /// Whether the field is one of these facts. An outcome may have another value in it than its payment, because the
+    /// nodes' databases may differ.
     static func isLookedUp(_ name: String) -> Bool { fieldNames.contains(name) }
 }

@@ -2,22 +2,27 @@ import Basics
 public import Detection
 public import Security
 
-/// Judges payments by the registry as it is: the active model and the rules decide, a model in shadow scores beside
-/// them. Confined to one thread; holds caches that profiles fill again at any time.
+/// Judges payments by the current registry. The active model and the rules decide, and a model in shadow scores beside
+/// them.
+///
+/// Judging many payments together costs less, so it has two steps: `stage` adds a payment to a batch, and `judgeStaged`
+/// decides the whole batch. A judge is confined to one thread. It is no part of the replicated state, and its caches
+/// can be filled again from the profiles at any time.
 public final class Judge {
     public typealias Judged = (assessment: Assessment, decision: ScoredDecision, scores: RecordScores)
 
+    /// Identifies the registry that was adopted last.
     private var identity: DetectionRegistry.Identity?
-    /// What the detectors were made of, beside the lists.
+    /// What the detectors were built from, apart from the lists.
     private var adopted: (rules: String, inputs: [OwnInput], models: [ModelID?])?
     private var live: Detector
     private var shadow: Detector?
     private let cacheCapacity: Int
     private let trial: RuleProgram?
     let blindIndex: BlindIndex?
-    /// For merchants that lists have by their names; nil while no list has merchants.
+    /// Hashes merchants' names, so that lists can be searched for them. It is nil while no list has merchants.
     private(set) var merchantNames: BlindIndex?
-    /// Which models judge. A model that this program can't use does not, and rules alone decide.
+    /// The models that judge. A model that this program can't use is left out, and the rules then decide alone.
     public private(set) var models = JudgingModels.none
     /// How often each rule fired since rules or models changed or the thread began to judge.
     public var hits: [RuleHitKey: UInt64] {
@@ -26,18 +31,20 @@ public final class Judge {
             hits[RuleHitKey(rule: rule.id, isShadow: rule.mode == .shadow)] = hitCounts[position]
         }
     }
-    /// By the rules' positions.
+    /// The hits of each rule, by its position in the program.
     private var hitCounts = [UInt64](repeating: 0, count: RuleProgram.maximumRules)
-    /// Hears what could not be used of the registry, in words.
+    /// Receives a message for each part of the registry that can't be used.
     private let onFault: (String) -> Void
     /// Most payments have the same reasons as one of the last few, and share their bytes. The newest come first.
     private var recentReasons: [(reasons: [Reason], json: [UInt8])] = []
     private static let recentReasonsKept = 4
 
     /// - Parameters:
-    ///   - cacheCapacity: users whose recent payments the transformer remembers; about 8 KB each and model.
+    ///   - cacheCapacity: the number of users whose recent payments the transformer caches, at about 8 KB for each user
+    ///     and model.
     ///   - trial: rules that judge instead of the registry's.
-    ///   - blindIndex: the cluster's. Without it, lists have no merchant by the name if its payments have an id.
+    ///   - blindIndex: the cluster's index. Without it, a list can't match a merchant by name if the payment has a
+    ///     merchant id.
     public init(
         cacheCapacity: Int = 10_000, trial: RuleProgram? = nil, blindIndex: BlindIndex? = nil,
         onFault: @escaping (String) -> Void = { _ in }
@@ -79,21 +86,21 @@ public final class Judge {
             active: active == nil ? nil : registry.activeModel, shadow: shadow == nil ? nil : registry.shadowModel)
     }
 
-    /// Takes a payment into the batch, with what was known before it; it is not folded yet. `history` holds the user's
-    /// tokens, those of the batch included.
+    /// Adds a payment to the batch, with what was known before it. The payment is not applied to the profiles yet.
+    /// `history` holds the user's tokens, including those of the batch.
     public func stage(_ event: PaymentEvent, _ observation: Observation, history: TokenSequence) {
         live.stage(event, observation, history: history)
         shadow?.stage(event, observation, history: history)
     }
 
-    /// Judges the batch, in its order, and empties it. With terms the budgets choose the payments for review.
+    /// Judges the batch in its order, and empties it. If there are `terms`, the budgets choose the payments for review.
     public func judgeStaged(_ budgets: inout AlertBudgets, _ terms: AlertTerms?, mode: Ruling.Mode = .enforced)
         -> [Judged]
     {
         if terms != nil { budgets.adopt(models) }
-        var beside: [RecordScores.ShadowScore?] = []
+        var shadowScores: [RecordScores.ShadowScore?] = []
         shadow?.assessStaged(&budgets.shadow, terms, mode: mode) { assessment in
-            beside.append(
+            shadowScores.append(
                 assessment.scores.map {
                     RecordScores.ShadowScore(
                         probability: $0.probability, decision: assessment.ruling.decisionForAlerts,
@@ -105,7 +112,7 @@ public final class Judge {
             count(assessment)
             var scores = RecordScores(
                 model: assessment.scores,
-                shadow: beside.isEmpty ? nil : beside[judged.count], choice: assessment.choice)
+                shadow: shadowScores.isEmpty ? nil : shadowScores[judged.count], choice: assessment.choice)
             scores.fired = assessment.fired
             scores.missingInputs = assessment.missingInputs
             let decision = ScoredDecision(
@@ -121,7 +128,7 @@ public final class Judge {
         return judgeStaged(&budgets, nil)
     }
 
-    /// What is judged within counts as no hit of a rule.
+    /// Runs `work` without counting the hits of rules.
     func withoutHits<Value>(_ work: () -> Value) -> Value {
         let before = hitCounts
         defer { hitCounts = before }
@@ -143,12 +150,13 @@ public final class Judge {
         while let position = fired.popFirst() { hitCounts[position] += 1 }
     }
 
-    /// Why this program can't make the change, whatever the registry holds.
+    /// Returns why this program can't use the rules or the model in a change, whatever the registry holds.
     static func refusal(of change: RegistryChange, in version: ClusterVersion) -> RegistryRefusal? {
         switch change {
         case .putRules(let text, _, _, _):
             do throws(RuleError) {
-                // Until the stored texts are converted, a roll back or a node of the previous release may bring one of them.
+                // Until the stored texts are converted, a roll back or a node of the previous release may bring one of
+                // them.
                 _ = try RuleProgram(yaml: text, source: version < .v0_6 ? .stored(in: version) : .new)
             } catch {
                 return .unusable(reason: "\(error)")

@@ -2,15 +2,25 @@ import Basics
 import Detection
 public import Security
 
+/// The path of a payment through the state.
+///
+/// On the leader, `propose` does three things:
+/// 1. `Admission` drops the duplicates and decrypts the new payments into an `OpenedPayments`.
+/// 2. `apply` adds these payments to the index, the profiles and the counters, while `Scoring` decides them.
+/// 3. The payments and their decisions become a `Command`, which the caller appends to the log.
+///
+/// A follower decrypts the committed entry with `open` and runs the same `apply`, with `RecordedDecisions` instead of
+/// `Scoring`. So only the leader runs the rules and the models.
 extension LedgerState {
-    /// The leader's part: makes an entry of the payments that are new, with their decisions. `Admission` says which are.
+    /// Makes an entry of the payments that are new, with their decisions, and applies it ahead of the log.
     ///
     /// The entry's time is `nowMicroseconds`, or that of the entry before if the clock is behind it.
     ///
     /// Throws if a body cannot be opened or understood, naming group and id. The state is then as before, and the other
     /// groups can be proposed without that one.
     ///
-    /// - Parameter known: the `storedPayments` of the groups' reports, as for `proposeLabels`.
+    /// - Parameter known: what the database knows of the `storedPayments` of the groups' reports, as for
+    ///   `proposeLabels`.
     public mutating func propose(
         _ groups: [ProposedGroup], known: KnownPayments = KnownPayments(), nowMicroseconds: Int64, sealer: Sealer,
         judge: Judge
@@ -19,24 +29,27 @@ extension LedgerState {
         judge.adopt(control.registry)
         prefetchPayments(of: groups)
         let admission = try Admission(groups, known: known, in: self, at: time, sealer: sealer, judge: judge)
-        guard admission.hasNews else { return Taken(admission.outcomes(with: [], [])) }
+        guard admission.hasChanges else { return Taken(admission.outcomes(with: [], [])) }
 
         var scoring = Scoring(admission.records, by: judge, at: time, mode: control.registry.observing.mode)
         scoring.outOfOrder = admission.outOfOrder
         var records: [LedgerRecord] = []
-        var news: [LedgerGroup] = []
+        var newGroups: [LedgerGroup] = []
         var undo = applyAhead(at: time) { state, mark in
             let decided = state.apply(admission.entry, &scoring, mark)
             records = decided.records
-            news = admission.groups(with: records, decided.reports)
-            state.advanceStreams(by: news)
+            newGroups = admission.groups(with: records, decided.reports)
+            state.advanceStreams(by: newGroups)
         }
         undo.opened = admission.entry.bodies
         let outcomes = admission.outcomes(with: scoring.judged, records)
-        return Taken(.transactions(timeMicroseconds: time, groups: news, models: judge.models), outcomes, undo)
+        return Taken(.transactions(timeMicroseconds: time, groups: newGroups, models: judge.models), outcomes, undo)
     }
 
     /// Applies an entry of payments or of an import. Returns its payments and reports as the log holds them.
+    ///
+    /// Keys and reports take effect at their positions among the payments, so a payment meets exactly those that come
+    /// before it in the entry.
     @discardableResult
     mutating func apply(
         _ entry: OpenedPayments, _ decisions: inout some Decisions, _ mark: EntryMark
@@ -45,9 +58,11 @@ extension LedgerState {
 
         var keys = entry.keys[...]
 
+        // The events are planned a few at a time. `planned` holds those from the position `plannedFrom` on.
         var planned: [PlannedEvent] = []
         var plannedFrom = 0
         var reports: [LedgerReport] = []
+        // The last round has no payment. It applies the keys and reports that follow the last one.
         for position in 0...entry.payments.count {
             while keys.first?.after == position { insert(keys.removeFirst().key, at: time) }
             while reports.count < entry.reports.count, entry.reports[reports.count].after == position {
@@ -68,16 +83,17 @@ extension LedgerState {
         control.reports.note(records, decisions.models)
         control.watches.count(records, entry.events, by: decisions.models, at: time)
         control.countHits(of: records)
-        if !entry.isImport { control.activity?.note(records, at: time) }
+        if !entry.isImport { control.activity?.count(records, at: time) }
         return (records, reports)
     }
 
-    /// The rest of an entry of payments. It comes last, because the decisions show which reports must wait.
+    /// Moves the offsets of the streams, as the last step of an entry of payments. It follows `apply`, because the
+    /// decisions show which reports must wait.
     mutating func advanceStreams(by groups: [LedgerGroup]) {
         for case let range? in groups.lazy.map(\.source) { control.streams.advance(range) }
     }
 
-    /// Prepares the next few.
+    /// Plans the next few events, and reuses the work of a `GroupPreparer` where there is some.
     private mutating func prepareEvents(of entry: OpenedPayments, from position: Int) -> [PlannedEvent] {
         let events = entry.events[position...].prefix(Profiles.preparedTogether)
         guard let ahead = entry.prepared.first(where: { $0.positions ~= position }) else {
@@ -88,13 +104,14 @@ extension LedgerState {
             at: position - ahead.positions.lowerBound)
     }
 
-    /// What the payment would get if it came next.
+    /// Returns the decision that the payment would get if it came next. It works on copies, and changes nothing.
     public func dryRun(
         _ record: ProposedRecord, nowMicroseconds: Int64, sealer: Sealer, judge: Judge
     ) throws(LedgerError) -> ScoredDecision {
         let time = max(nowMicroseconds, timeMicroseconds)
         judge.adopt(control.registry)
-        var (profiles, budgets) = (profiles, control.budgets)
+        var profiles = profiles
+        var budgets = control.budgets
         var bodies = bodyReader(sealer, at: time, merchantNames: judge.merchantNames)
         let event = try bodies.event(record.id, record.userKey, record.body, group: 0)
         _ = profiles.stage(profiles.counters.plan(event)) { judge.stage(event, $0, history: $1) }
@@ -104,7 +121,7 @@ extension LedgerState {
         }
     }
 
-    /// For the bodies of an entry of this time.
+    /// Returns a reader for the bodies of an entry with this time.
     func bodyReader(_ sealer: Sealer, at time: Int64, merchantNames: BlindIndex? = nil) -> BodyReader {
         BodyReader(
             sealer: sealer, merchantNames: merchantNames, arrival: time,

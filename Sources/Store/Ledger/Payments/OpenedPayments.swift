@@ -8,26 +8,27 @@ struct OpenedPayments {
     let timeMicroseconds: Int64
     var isImport = false
     var payments: [IndexedPayment] = []
-    /// One for each payment.
+    /// The event of each payment, at the same position.
     var events: [PaymentEvent] = []
-    /// The stretches of `events` that another thread has prepared.
+    /// The ranges of `events` that a `GroupPreparer` has prepared.
     var prepared: [(positions: Range<Int>, events: PreparedEvents)] = []
     /// The new Idempotency-Keys, each with the number of payments that come before it.
     var keys: [(after: Int, key: LedgerKey)] = []
 
     /// The outcomes and labels among the payments, in their order.
     var reports: [OpenedReport] = []
-    /// For the `BodyHandover`.
+    /// The decrypted bodies, if they are kept for the `BodyHandover`.
     var bodies: OpenedBodies?
 
-    /// When an imported payment counts as accepted. Nil for a live one, which has the entry's time.
+    /// Returns when an imported payment counts as accepted, or nil for a live one, which has the entry's time.
     func ownTime(ofPaymentAt position: Int) -> Int64? {
         guard isImport else { return nil }
         return LedgerImport.acceptance(of: payments[position].occurredAtMicroseconds, at: timeMicroseconds)
     }
 }
 
-/// What a follower does with a committed entry before it applies it.
+/// A follower decrypts and checks a committed entry before it applies it. These steps can fail, and change no
+/// replicated content.
 extension LedgerState {
     func open(_ groups: [LedgerGroup], at time: Int64, _ sealer: Sealer) throws(LedgerError) -> OpenedPayments {
         var entry = OpenedPayments(timeMicroseconds: time)
@@ -36,7 +37,6 @@ extension LedgerState {
         for group in groups {
             for record in group.records { entry.payments.append(record.indexed) }
             if let key = group.key { entry.keys.append((entry.payments.count, key)) }
-
         }
         var reader = bodyReader(sealer, at: time)
         reader.keepBodies(count: count, like: groups.first?.records.first?.body)
@@ -64,10 +64,11 @@ extension LedgerState {
         }
     }
 
-    /// The same if it repeats an id.
+    /// Throws if the entry repeats an id. Only a faulty leader makes such an entry.
     mutating func checkIsNew(_ entry: OpenedPayments, at index: LogIndex) throws(LedgerError) {
         prefetch(entry.payments)
-        // The first releases repeated an id that the entry's own payments had pushed out of their memory.
+        // A log that needs the conversion may repeat ids. An import may store a deleted payment again, whose id the
+        // index still has.
         if isBeingConverted || entry.isImport && mayRestoreDeleted { return }
         var seen = Set<TransactionID>(minimumCapacity: entry.payments.count)
         for payment in entry.payments {

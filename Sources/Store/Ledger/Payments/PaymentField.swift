@@ -11,7 +11,7 @@ public enum PaymentField: Int, CaseIterable, Sendable {
     public enum Form: Equatable, Sendable {
         /// A text of at most so many characters, which is stored in its normal form.
         case name(limit: Int)
-        /// The same, and JSON may give it as an integer.
+        /// A text like `name`, which JSON may also give as an integer.
         case id(limit: Int)
         /// One of the field's `words`.
         case word
@@ -19,7 +19,7 @@ public enum PaymentField: Int, CaseIterable, Sendable {
     }
 
     public struct Row: Sendable {
-        /// In JSON, and in the header of a table.
+        /// The field's name in JSON and in the header of a table.
         public let key: StaticString
         public let form: Form
         /// Bodies and answers always have it, even if it is empty.
@@ -32,7 +32,10 @@ public enum PaymentField: Int, CaseIterable, Sendable {
         fileprivate init(
             _ key: StaticString, _ form: Form, isFixed: Bool = false, isPersonal: Bool = true, flag: UInt8 = 0
         ) {
-            (self.key, self.form, self.isFixed, self.isPersonal) = (key, form, isFixed, isPersonal)
+            self.key = key
+            self.form = form
+            self.isFixed = isFixed
+            self.isPersonal = isPersonal
             self.flag = flag
         }
     }
@@ -60,7 +63,7 @@ public enum PaymentField: Int, CaseIterable, Sendable {
         }
     }
 
-    /// Those that a `Transaction` holds as they are written.
+    /// The fields that a `Transaction` holds as text.
     public static let texts = allCases.filter { $0.limit != nil || $0.row.form == .word || $0.row.form == .address }
 
     public var name: String { row.key.description }
@@ -69,10 +72,14 @@ public enum PaymentField: Int, CaseIterable, Sendable {
     public var takesIntegers: Bool { if case .id = row.form { true } else { self == .country } }
 
     public func isRequired(for kind: EventKind) -> Bool {
-        self == .merchant ? kind == .payment : (self == .amount || self == .currency) && kind.movesMoney
+        switch self {
+        case .merchant: kind == .payment
+        case .amount, .currency: kind.movesMoney
+        default: false
+        }
     }
 
-    /// What a field of the form `word` may be.
+    /// The values that a field of the form `word` may have.
     public var words: [String] {
         switch self {
         case .channel: PaymentChannel.allCases.map(\.name)
@@ -82,7 +89,7 @@ public enum PaymentField: Int, CaseIterable, Sendable {
         }
     }
 
-    /// That of a word in a body; nil for other texts.
+    /// Returns the number that encodes the word in a body, or nil if it is none of the field's `words`.
     func number(of word: String) -> UInt8? {
         switch self {
         case .channel: PaymentChannel(name: word)?.rawValue
@@ -91,7 +98,7 @@ public enum PaymentField: Int, CaseIterable, Sendable {
         }
     }
 
-    /// In characters; nil unless it is a name or an id.
+    /// The greatest length of a name or an id, in characters. It is nil for other forms.
     public var limit: Int? {
         switch row.form {
         case .name(let limit), .id(let limit): limit
@@ -115,7 +122,8 @@ public enum PaymentField: Int, CaseIterable, Sendable {
 }
 
 extension Transaction {
-    /// The field as the API takes it; nil if it is absent, and for the time and the id. Only `PaymentField.texts` can be set.
+    /// The field as the API spells it. It is nil if the field is absent, and always for the time and the id. Only
+    /// `PaymentField.texts` can be set.
     public subscript(field: PaymentField) -> String? {
         get {
             switch field {

@@ -7,13 +7,14 @@ public struct IdempotencyKey: Hashable, Sendable {
 
     public init(digest: UInt128) { self.digest = digest }
 
-    /// The key that `subject` sent; the same text from another subject is another key.
+    /// Makes the key that `subject` has sent. The same text from another subject is another key.
     public init(subject: String, key: String, _ blindIndex: BlindIndex) {
-        // The length before it keeps "ab" + "c" apart from "a" + "bc".
+        // The subject's length keeps "ab" + "c" apart from "a" + "bc".
         digest = blindIndex.index128("\(subject.utf8.count):\(subject)\(key)", in: .idempotencyKey)
     }
 
-    /// A payment's reference is a key of that payment alone, for every subject and for as long as the payment is stored.
+    /// A payment's reference is a key of that payment alone, for every subject and for as long as the payment is
+    /// stored.
     public init(reference: String, _ blindIndex: BlindIndex) {
         digest = blindIndex.index128("r:" + reference, in: .idempotencyKey)
     }
@@ -44,8 +45,8 @@ public struct ProposedRecord: Sendable, Equatable {
 
     /// Seals a transaction, which must be valid.
     ///
-    /// `isOccurrenceGiven`: its sender said when it occurred. A time that a node filled in does not count in the
-    /// fingerprint, because a repetition will not have it.
+    /// - Parameter isOccurrenceGiven: whether the sender said when the payment occurred. A time that a node filled in
+    ///   does not count in the fingerprint, because a repetition will not have it.
     public init(
         sealing transaction: Transaction, id: TransactionID, isOccurrenceGiven: Bool, _ sealer: Sealer,
         _ blindIndex: BlindIndex
@@ -56,7 +57,7 @@ public struct ProposedRecord: Sendable, Equatable {
             isOccurrenceGiven: isOccurrenceGiven, blindIndex)
     }
 
-    /// The same where the encoded body is sealed already.
+    /// Makes the record of a transaction whose body is encoded and sealed already.
     public init(
         _ transaction: Transaction, id: TransactionID, body: [UInt8], sealed: [UInt8], isOccurrenceGiven: Bool,
         _ blindIndex: BlindIndex
@@ -75,24 +76,24 @@ extension BlindIndex {
     public func fingerprint(of content: [UInt8]) -> UInt64 { content.withUnsafeBytes { index($0, in: .content) } }
 }
 
-/// What one request brought, taken whole or not at all; or a stretch of a stream.
+/// The unit that the leader admits whole or not at all: the payments of one request, or a range of a stream.
 public struct ProposedGroup: Sendable, Equatable {
     public let key: IdempotencyKey?
     /// Keyed hash of the request's content, compared when the key comes again; zero without a key.
     public let keyFingerprint: UInt64
-    /// At least one; any number where a stream brought them, and none beside the reports of a request.
+    /// A request of payments has at least one record, and a request of reports has none. A stream may bring any number.
     public var records: [ProposedRecord] {
         didSet { prepared = nil }
     }
-    /// The outcomes and labels among them, in their order.
+    /// The outcomes and labels among the records, in their order.
     public var reports: [ProposedReport] = []
-    /// The ids may have been taken before: the client chose them, or the group is forwarded again.
+    /// Whether the ledger may have the ids already, because the client chose them or the group is forwarded again.
     public var mayBeKnown: Bool
-    /// Nil: a request brought it.
+    /// Where the records are in their stream. It is nil if a request brought them.
     public var stream: StreamOrigin?
     package var interleaving: StreamInterleaving?
-    /// For a stream, from version 0.4 on: a reused id or reference refuses the group as it would a request, and makes no
-    /// dead letter. See `Resending`.
+    /// Whether a reused id or reference refuses a group from a stream as it would a request, instead of making a dead
+    /// letter. See `Resending`.
     public var isRefusedOnReuse = false
     /// What the leader has done ahead for these records. See `GroupPreparer`.
     var prepared: PreparedGroup?
@@ -106,10 +107,10 @@ public struct ProposedGroup: Sendable, Equatable {
         stream = nil
     }
 
-    /// Its own key, and the references of its records.
+    /// The references of the records, and the group's own key.
     public var allKeys: [IdempotencyKey] { records.flatMap(\.references) + (key.map { [$0] } ?? []) }
 
-    /// One offset of the stream for each record.
+    /// `stream` must have one offset for each record.
     public init(stream: StreamOrigin, records: [ProposedRecord], mayBeKnown: Bool) {
         precondition(stream.offsets.count == records.count, "a record without an offset, or an offset of no record")
         key = nil
@@ -122,11 +123,11 @@ public struct ProposedGroup: Sendable, Equatable {
 
 /// What became of one record of an accepted group.
 public enum RecordOutcome: Sendable, Equatable {
-    /// New, and part of the entry.
+    /// The record is new, and part of the entry.
     case accepted(ScoredDecision)
-    /// The same id with the same content has been taken before.
+    /// The ledger has the same id with the same content.
     case duplicate
-    /// The same reference with the same content has been taken before, under this id.
+    /// The ledger has the same reference with the same content, under this id.
     case duplicateOf(TransactionID)
 }
 
@@ -134,17 +135,17 @@ public enum RecordOutcome: Sendable, Equatable {
 public enum GroupOutcome: Sendable, Equatable {
     /// One outcome for each record, in the group's order.
     case accepted([RecordOutcome])
-    /// The same Idempotency-Key with the same content: answer as the first time.
+    /// The Idempotency-Key is known with the same content, so the request gets its first answer again.
     case duplicateKey(first: TransactionID, count: Int)
-    /// The same Idempotency-Key with other content. Nothing was taken.
+    /// The Idempotency-Key is known with other content. Nothing was stored.
     case keyReused
-    /// These ids belong to other content already. Nothing of the group was taken.
+    /// These ids belong to other content already. Nothing of the group was stored.
     case idReused([TransactionID])
-    /// The same for the references of the records with these ids.
+    /// The references of the records with these ids belong to other content already. Nothing of the group was stored.
     case referenceReused([TransactionID])
-    /// All of a stretch of a stream is settled.
+    /// The whole range of a stream is settled.
     case streamed(StreamReceipt)
-    /// A stretch of a stream does not fit: nothing of it was taken.
+    /// The range of a stream does not fit the stream's offsets. Nothing of it was stored.
     case streamRefused(StreamRefusal)
     /// One answer for each report of a request.
     case reported([ReportAnswer])
@@ -209,7 +210,7 @@ extension ProposedGroup: ByteCodable {
         }
         guard flags & Self.reportsFlag != 0 else { return }
         reports = try reader.readArray()
-        guard !reports.isEmpty, hasPlaceForEachReport else {
+        guard !reports.isEmpty, hasWaitForEachReport else {
             throw MalformedBytes(offset: start, reason: "reports that have no place in their group")
         }
     }
@@ -304,7 +305,7 @@ extension GroupOutcome: ByteCodable {
 
 extension RecordOutcome: ByteCodable {
     public static let minimumByteCount = 1
-    /// In the place of a decision.
+    /// These two tags replace the first byte of a `ScoredDecision`, and are greater than every `Decision`.
     private static let duplicateTag: UInt8 = 255
     private static let duplicateOfTag: UInt8 = 254
 
@@ -321,6 +322,7 @@ extension RecordOutcome: ByteCodable {
             self = .accepted(try ScoredDecision(from: &reader))
             return
         }
-        self = try reader.read() == Self.duplicateTag ? .duplicate : .duplicateOf(reader.next())
+        let tag = try reader.read(UInt8.self)
+        self = tag == Self.duplicateTag ? .duplicate : .duplicateOf(try reader.next())
     }
 }

@@ -3,11 +3,11 @@ package import Security
 
 /// The keyed hashes of the ids that others have given a payment: the client's reference and the provider's.
 ///
-/// Both kinds are one name space, so nothing that stores or finds them tells them apart. This is no array, because most
-/// payments have one and should not allocate for it.
+/// Both kinds share one name space, so the code that stores or finds them does not distinguish them. This is not an
+/// array, because most payments have one reference and should not allocate for it.
 public struct ReferenceKeys: Sendable, Equatable, RandomAccessCollection {
     private var one: IdempotencyKey?
-    /// From version 0.4 on.
+    /// It is nil if `one` is nil, and otherwise differs from `one`.
     private var other: IdempotencyKey?
 
     public init(_ one: IdempotencyKey? = nil, _ other: IdempotencyKey? = nil) {

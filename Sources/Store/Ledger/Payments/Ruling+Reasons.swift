@@ -3,7 +3,8 @@ public import Detection
 import Glibc
 
 extension Ruling {
-    /// Each note as the log has it, and with PostgreSQL's space. A text can't imitate it: its quotes are escaped.
+    /// The two spellings of each note's code: as in the log, and with the space that PostgreSQL adds. `dot` is the
+    /// offset of the first dot. A reason's text can't imitate a spelling, because its quotes are escaped.
     private static let spellings: [(note: Note, bytes: [UInt8], dot: Int)] = Note.allCases.flatMap { note in
         [#""code":"\#(note.rawValue)""#, #""code": "\#(note.rawValue)""#].map { text in
             let bytes = Array(text.utf8)
@@ -11,7 +12,8 @@ extension Ruling {
         }
     }
 
-    /// A stored decision with the notes among its reasons, which are a JSON array. `LedgerStore.ruling` does this in SQL.
+    /// Recovers a ruling from a stored decision and the notes among its reasons, which are a JSON array.
+    /// `LedgerStore.ruling` does this in SQL.
     ///
     /// Every note has a dot in its code. The reasons of most payments have no dot, and cost one `memchr`.
     public init(_ decision: Decision, reasons: [UInt8]) {
@@ -22,7 +24,7 @@ extension Ruling {
             while let found = memchr(start + next, Int32(UInt8(ascii: ".")), json.count - next) {
                 let dot = UnsafeRawPointer(found) - start
                 next = dot + 1
-                // Most dots are in numbers.
+                // Most dots are in numbers. The letter that follows the dot of a code is greater than every digit.
                 guard next < json.count, json[next] > UInt8(ascii: "9") else { continue }
                 for spelling in Self.spellings {
                     let first = dot - spelling.dot
@@ -47,7 +49,7 @@ extension Ruling: ByteCodable {
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
         guard let ruling = Ruling(rawValue: try reader.read()) else {
-            throw MalformedBytes(offset: reader.offset - 2, reason: "an unknown ruling")
+            throw MalformedBytes(offset: reader.offset - Self.minimumByteCount, reason: "an unknown ruling")
         }
         self = ruling
     }

@@ -17,33 +17,33 @@ public struct ScoredDecision: Sendable, Equatable {
         self.reasons = reasons
     }
 
-    /// Whether one of the reasons is "no_model". Stored ones have PostgreSQL's spaces.
+    /// Whether one of the reasons is "no_model". Reasons that come from PostgreSQL have a space after the colon.
     public var isByRulesAlone: Bool { mentions(#""code":"no_model""#) || mentions(#""code": "no_model""#) }
 
     /// `firstRange(of:)` is not specialised for bytes, and would cost as much as the rest of a request.
     private func mentions(_ text: StaticString) -> Bool {
-        let (start, length) = (text.utf8Start, text.utf8CodeUnitCount)
+        let start = text.utf8Start
+        let length = text.utf8CodeUnitCount
         return reasons.withUnsafeBufferPointer { bytes -> Bool in
-            for place in stride(from: 0, through: bytes.count - length, by: 1) where bytes[place] == start[0] {
-                if memcmp(bytes.baseAddress! + place, start, length) == 0 { return true }
+            for offset in stride(from: 0, through: bytes.count - length, by: 1) where bytes[offset] == start[0] {
+                if memcmp(bytes.baseAddress! + offset, start, length) == 0 { return true }
             }
             return false
         }
     }
 }
 
-/// What the engines said of one payment, beside the final score. Only where a model judged, live or in
-/// shadow.
+/// What the rules and the models said of one payment, beside the final score.
 public struct RecordScores: Sendable, Equatable {
-    /// Of the active model; nil: rules alone decided.
+    /// The scores of the active model. They are nil if the rules alone decided.
     public var model: Assessment.Scores?
-    /// Of the model in shadow; nil: there was none.
+    /// The score of the model in shadow, if there was one.
     public var shadow: ShadowScore?
     /// Nil if the payment did not compete for the alert budget.
     public var choice: AlertChoice?
-    /// Like the choice, only the log has it.
+    /// The rules that fired. Like `choice`, they are only in the log.
     public var fired = FiredRules()
-    /// The active model's. From version 0.4 on, and only in the log.
+    /// The inputs that the active model lacked. They are only in the log.
     public var missingInputs = MissingInputs()
 
     public struct ShadowScore: Sendable, Equatable {
@@ -51,7 +51,7 @@ public struct RecordScores: Sendable, Equatable {
         public var probability: Float
         /// What would have been decided.
         public var decision: Decision
-        /// As for the active model.
+        /// Nil if the payment did not compete for the shadow's alert budget.
         public var choice: AlertChoice?
         public var missingInputs: MissingInputs
 
@@ -111,8 +111,8 @@ extension RecordScores: ByteCodable {
     private static let hasChoice: UInt8 = 4
     private static let hasShadowChoice: UInt8 = 8
     private static let hasFired: UInt8 = 16
-    // Since version 0.4.
     private static let hasMissingInputs: UInt8 = 32
+    private static let knownFlags = hasModel | hasShadow | hasChoice | hasShadowChoice | hasFired | hasMissingInputs
 
     public func encode(into writer: inout ByteWriter) {
         var flags: UInt8 =
@@ -143,11 +143,14 @@ extension RecordScores: ByteCodable {
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
         let start = reader.offset
         let flags = try reader.read(UInt8.self)
-        guard flags < 64, flags & (Self.hasShadow | Self.hasShadowChoice) != Self.hasShadowChoice else {
+        let hasChoiceWithoutShadow = flags & (Self.hasShadow | Self.hasShadowChoice) == Self.hasShadowChoice
+        guard flags & ~Self.knownFlags == 0, !hasChoiceWithoutShadow else {
             throw MalformedBytes(offset: start, reason: "unknown flags of scores")
         }
         if flags & Self.hasModel != 0 {
-            let (rules, forest, transformer) = (try reader.readScore(), try reader.readScore(), try reader.readScore())
+            let rules = try reader.readScore()
+            let forest = try reader.readScore()
+            let transformer = try reader.readScore()
             model = Assessment.Scores(
                 rules: rules, forest: forest, transformer: transformer, probability: try reader.readScore())
         }
@@ -167,23 +170,32 @@ extension RecordScores: ByteCodable {
 extension Decision: ByteCodable {}
 
 extension ByteReader {
-    /// A number from 0 to 1.
+    /// Reads a number from 0 to 1.
     mutating func readScore() throws(MalformedBytes) -> Float {
         let score = try readFloat()
-        guard 0...1 ~= score else { throw MalformedBytes(offset: offset - 4, reason: "a score outside 0 to 1") }
+        guard 0...1 ~= score else {
+            throw MalformedBytes(offset: offset - MemoryLayout<Float>.size, reason: "a score outside 0 to 1")
+        }
         return score
     }
 }
 
-/// The reasons' JSON in entries and answers. Most payments fire no rule, so the texts for that are a few bytes.
+/// Encodes the JSON of reasons in entries and answers.
+///
+/// Most payments fire no rule, and their reasons differ only in the number of rules that were checked. Such a text is
+/// encoded as a tag and that number. Any other text follows its tag in full.
 enum ReasonsCodec {
+    /// The whole text follows.
     private static let inline: UInt8 = 0
-    /// From before rules had a language.
+    /// The text is `noneOfFiveJSON`.
     private static let noneOfFive: UInt8 = 1
-    /// With the number of rules, 2 bytes.
+    /// No rule fired. The number of rules follows, in 2 bytes.
     private static let noneFired: UInt8 = 2
-    /// Likewise, and without a model.
+    /// No rule fired, and no model was active. The number of rules follows, in 2 bytes.
     private static let noneFiredNoModel: UInt8 = 3
+
+    /// The number of rules is a `UInt16`, which has at most so many decimal digits.
+    private static let maximumCountDigits = 5
 
     // All texts are part of the log's format: they may never change.
 
@@ -195,8 +207,11 @@ enum ReasonsCodec {
     private static let front = Array(#"{"code":"no_rule_fired","text":""#.utf8)
     private static let back = Array(#" rules checked, none fired","points":0}]"#.utf8)
 
-    /// With a model, by the number of rules. Nearly all payments have one of these, and share its bytes.
-    private static let usual = (0..<100).map { text(count: $0, after: model) }
+    /// The texts for fewer rules than this are made once.
+    private static let sharedTextCount: UInt16 = 100
+    /// The texts with an active model, by the number of rules. Nearly all payments have one of these, and share its
+    /// bytes.
+    private static let usual = (0..<sharedTextCount).map { text(count: $0, after: model) }
 
     static func write(_ reasons: [UInt8], into writer: inout ByteWriter) {
         if reasons == noneOfFiveJSON {
@@ -228,7 +243,7 @@ enum ReasonsCodec {
 
     private static func text(count: UInt16, after start: [UInt8]) -> [UInt8] {
         var text: [UInt8] = []
-        text.reserveCapacity(start.count + front.count + 5 + back.count)
+        text.reserveCapacity(start.count + front.count + maximumCountDigits + back.count)
         text += start
         text += front
         text += String(count).utf8
@@ -236,18 +251,19 @@ enum ReasonsCodec {
         return text
     }
 
-    /// The number of rules in the text between the fixed parts; nil if it is another text.
+    /// Returns the number of rules between the fixed parts of the text, or nil if it is another text.
     private static func count(_ reasons: [UInt8], after head: [UInt8]) -> UInt16? {
         let fixed = head.count + front.count + back.count
         func has(_ part: [UInt8], at offset: Int) -> Bool {
             reasons.withUnsafeBytes { memcmp($0.baseAddress! + offset, part, part.count) == 0 }
         }
-        guard fixed + 1...fixed + 5 ~= reasons.count, has(head, at: 0), has(front, at: head.count),
+        guard fixed + 1...fixed + maximumCountDigits ~= reasons.count, has(head, at: 0), has(front, at: head.count),
             has(back, at: reasons.count - back.count)
         else { return nil }
         let digits = reasons[(head.count + front.count)..<(reasons.count - back.count)]
         // Only the shortest form of a number reads back as it was.
-        guard digits.allSatisfy({ 0x30...0x39 ~= $0 }), digits.count == 1 || digits.first != 0x30 else { return nil }
-        return UInt16(exactly: digits.reduce(0) { 10 * $0 + Int($1 - 0x30) })
+        let zero = UInt8(ascii: "0")
+        guard digits.allSatisfy(ASCIIByte.isDigit), digits.count == 1 || digits.first != zero else { return nil }
+        return UInt16(exactly: digits.reduce(0) { 10 * $0 + Int($1 - zero) })
     }
 }

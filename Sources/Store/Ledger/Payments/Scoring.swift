@@ -3,8 +3,13 @@ import Detection
 
 /// The leader's decisions about the payments of one entry.
 ///
-/// Each payment must be judged by all before it, but judging many together costs less. So it counts the payments one by
-/// one, and lets them wait for the judge until the next one would depend on one of their decisions.
+/// Each payment must be judged with all payments before it in the profiles, but judging many together costs less. So
+/// `add` stages a payment with the judge, and applies at once only the updates that don't depend on its decision. The
+/// others are pending updates. The staged payments are judged, and the pending updates applied, before anything could
+/// notice the delay: a payment that depends on one of these decisions, a report, another mode, or the end of the entry.
+///
+/// `tokens` has an element for each payment that was added, and `judged` for each that was decided. The payments in
+/// between are the staged ones. After `finish` there are none.
 struct Scoring: Decisions {
     private let judge: Judge
     private let proposed: [ProposedRecord]
@@ -15,15 +20,16 @@ struct Scoring: Decisions {
     /// The payments that may have overtaken earlier ones, which still wait in a stream.
     var outOfOrder: [Range<Int>] = []
 
-    // What the payments that wait for the judge need afterwards.
+    // These three belong to the staged payments, and `judgeStaged` empties them.
     private var ownTimes: [Int64] = []
-    private var lessons = Lessons()
+    private var pendingUpdates = Lessons()
     private var undecided = UndecidedEvents()
 
-    /// A label may have ended an allowance since the last payment.
+    /// Whether a report came since the last payment. A label may end an allowance, so the judge must adopt the registry
+    /// again.
     private var followsReport = false
     private var tokens: [Token] = []
-    /// In the order of the entry's payments.
+    /// The decisions so far, in the order of the entry's payments.
     private(set) var judged: [Judge.Judged] = []
 
     init(_ proposed: [ProposedRecord], by judge: Judge, at time: Int64, mode: Ruling.Mode) {
@@ -43,10 +49,10 @@ struct Scoring: Decisions {
             followsReport = false
         }
         if let own = ownModes?[position], own != mode {
-            judgeWaiting(&state)
+            judgeStaged(&state)
             mode = own
         }
-        judgeWaiting(ifNeededBy: planned, &state)
+        judgeStaged(ifNeededBy: planned, &state)
         let isOutOfOrder = outOfOrder.contains { $0 ~= position }
         let token = state.profiles.stage(planned) { observation, history in
             guard isOutOfOrder else { return judge.stage(event, observation, history: history) }
@@ -54,22 +60,22 @@ struct Scoring: Decisions {
             marked.counts.isOutOfOrder = true
             judge.stage(event, marked, history: history)
         }
-        state.profiles.foldAttempt(event, token, &lessons)
+        state.profiles.foldAttempt(event, token, &pendingUpdates)
         tokens.append(token)
         if let ownTime = entry.ownTime(ofPaymentAt: position) { ownTimes.append(ownTime) }
         undecided.append(planned, in: state.profiles.counters)
     }
 
     mutating func complete(_ report: OpenedReport, in state: inout LedgerState) -> OpenedReport {
-        // To find out whether the report depends on the payments that wait would cost more than to judge them.
-        if judged.count < tokens.count { judgeWaiting(&state) }
+        // Finding out whether the report depends on the staged payments would cost more than judging them.
+        if judged.count < tokens.count { judgeStaged(&state) }
         followsReport = true
         guard let position = report.undecidedPayment else { return report }
         return report.decided(as: KnownPayment(record(at: position), models))
     }
 
     mutating func finish(_ entry: OpenedPayments, in state: inout LedgerState) -> [LedgerRecord] {
-        judgeWaiting(&state)
+        judgeStaged(&state)
         return proposed.indices.map { record(at: $0) }
     }
 
@@ -78,18 +84,20 @@ struct Scoring: Decisions {
             proposed[position], judged[position].decision, token: tokens[position], scores: judged[position].scores)
     }
 
-    /// Brings the profiles and counters of this event up to date.
-    private mutating func judgeWaiting(ifNeededBy planned: PlannedEvent, _ state: inout LedgerState) {
-        if lessons.areDue(before: planned.event) || undecided.areDue(before: planned, in: state.profiles.counters) {
-            judgeWaiting(&state)
-        }
+    /// Judges the staged payments if the profiles or counters of this event depend on their decisions.
+    private mutating func judgeStaged(ifNeededBy planned: PlannedEvent, _ state: inout LedgerState) {
+        let isNeeded =
+            pendingUpdates.areDue(before: planned.event)
+            || undecided.areDue(before: planned, in: state.profiles.counters)
+        if isNeeded { judgeStaged(&state) }
     }
 
-    private mutating func judgeWaiting(_ state: inout LedgerState) {
+    /// Judges the staged payments, and applies the pending updates of profiles and counters.
+    private mutating func judgeStaged(_ state: inout LedgerState) {
         let terms = state.control.registry.alertTerms(at: time, ownTimes: ownTimes)
         let latest = judge.judgeStaged(&state.control.budgets, terms, mode: mode)
         let rulings = latest.map(\.decision.ruling)
-        state.profiles.learn(&lessons, rulings)
+        state.profiles.learn(&pendingUpdates, rulings)
         undecided.count(rulings, in: &state.profiles)
         judged += latest
         ownTimes = []

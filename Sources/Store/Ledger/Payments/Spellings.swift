@@ -3,8 +3,8 @@ import Foundation
 package import Security
 
 extension BlindIndex {
-    /// The keys of a text, first that of its normal form. Version 0.1 stored texts as they came, so there are others:
-    /// those of the text as it is given here, and with its accents apart.
+    /// Returns the keys under which a text may be stored, first that of its normal form. Stored payments may have texts
+    /// that are not normalised, so the keys of the text as it is given and of its decomposed form follow.
     package func keys(of text: String, in domain: Domain) -> [UInt64] {
         keys(of: text) { [index($0, in: domain)] }
     }

@@ -1,8 +1,10 @@
-// Limits of texts count characters, as JSON Schema does: code points. A text has at most four times as many bytes.
-
 extension String {
+    /// The most bytes of one code point in UTF-8.
+    static let maximumBytesPerCharacter = 4
+
+    /// Limits of texts count code points as characters, as JSON Schema does.
     public func hasAtMost(characters limit: Int) -> Bool {
         // Most texts are short, and the number of bytes is at hand.
-        utf8.count <= limit || (utf8.count <= 4 * limit && unicodeScalars.count <= limit)
+        utf8.count <= limit || (utf8.count <= Self.maximumBytesPerCharacter * limit && unicodeScalars.count <= limit)
     }
 }

@@ -20,7 +20,7 @@ public struct Transaction: Sendable, Equatable {
     public var reference: String?
     /// The id at the payment provider. It names the payment as `reference` does.
     public var providerReference: String?
-    /// Nil: that of the location.
+    /// If it is nil, the country is read from the location.
     public var country: CountryTag?
     /// A name of `EventKind`; nil for a payment.
     public var kind: String?
@@ -33,16 +33,17 @@ public struct Transaction: Sendable, Equatable {
     public var paymentOutcome: PaymentOutcome? { outcome.flatMap { PaymentOutcome(name: $0) } }
     public var understoodCountry: CountryTag { country ?? Country.ofLocation(location) }
 
-    /// The id by which it is searched for, held and erased. Each guest is a customer with the id of its one payment.
+    /// Returns the customer id by which the payment is searched for, held and erased. Each guest is a customer with the
+    /// id of its one payment.
     public func customer(of id: TransactionID) -> String { userID.isEmpty ? id.description : userID }
 
-    /// Without its texts.
+    /// Makes a transaction without texts.
     public init(amount: Amount, occurredAtMicroseconds: Int64) {
         self.init(
             userID: "", amount: amount, merchant: "", location: "", occurredAtMicroseconds: occurredAtMicroseconds)
     }
 
-    /// Takes anything; `validate()` finds what is wrong with it.
+    /// Accepts any values. `validate()` finds what is wrong with them.
     public init(
         userID: String, amount: Amount, merchant: String, location: String, merchantID: String? = nil,
         deviceID: String? = nil, ip: String? = nil, channel: String? = nil, occurredAtMicroseconds: Int64
@@ -60,22 +61,22 @@ public struct Transaction: Sendable, Equatable {
 }
 
 extension Transaction {
-    /// Everything that is wrong, field by field in the API's order; empty if nothing is.
+    /// Returns everything that is wrong, field by field in the API's order.
     public func validate() -> [InvalidField] {
         var found: [InvalidField] = []
         for field in PaymentField.allCases {
-            func note(_ reason: String) { found.append(InvalidField(field: field.name, reason: reason)) }
+            func refuse(_ reason: String) { found.append(InvalidField(field: field.name, reason: reason)) }
             switch field.row.form {
-            case .name where field == .merchant && merchant.isEmpty && kind == nil: note("must not be empty")
+            case .name where field == .merchant && merchant.isEmpty && kind == nil: refuse("must not be empty")
             case .id where field.isReference && self[field].flatMap({ TransactionID($0) }) != nil:
-                note("must not have the form of a transaction_id; send it as that")
-            case .id where field == .outcomeCode && outcomeCode != nil && outcome == nil: note("needs an outcome")
+                refuse("must not have the form of a transaction_id; send it as that")
+            case .id where field == .outcomeCode && outcomeCode != nil && outcome == nil: refuse("needs an outcome")
             case .name, .id: if let text = self[field] { Self.check(text, field, &found) }
-            case .address where self[field].map(Self.isAddress) == false: note("must be an IPv4 or IPv6 address")
+            case .address where self[field].map(Self.isAddress) == false: refuse("must be an IPv4 or IPv6 address")
             case .word where self[field].map({ field.number(of: $0) == nil }) == true:
-                note("must be one of \(field.words.joined(separator: ", "))")
+                refuse("must be one of \(field.words.joined(separator: ", "))")
             case .time where !PaymentEvent.occurredAtRange.contains(occurredAtMicroseconds):
-                note("must be from the years 1970 to 9999")
+                refuse("must be from the years 1970 to 9999")
             default: break
             }
         }
@@ -83,13 +84,14 @@ extension Transaction {
     }
 
     package static func check(_ text: String, _ field: PaymentField, _ found: inout [InvalidField]) {
-        let (utf8, limit) = (text.utf8, field.limit ?? .max)
+        let utf8 = text.utf8
+        let limit = field.limit ?? .max
         if utf8.isEmpty {
             found.append(InvalidField(field: field.name, reason: "must not be empty"))
         } else if !text.hasAtMost(characters: limit) {
             let count = text.unicodeScalars.count
             found.append(InvalidField(field: field.name, reason: "must have at most \(limit) characters, has \(count)"))
-        } else if utf8.contains(where: { $0 < 0x20 || $0 == 0x7F }) {
+        } else if utf8.contains(where: ASCIIByte.isControl) {
             found.append(InvalidField(field: field.name, reason: "must not contain control characters"))
         }
     }

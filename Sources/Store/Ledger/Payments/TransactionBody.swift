@@ -3,10 +3,10 @@ public import Detection
 import Glibc
 public import Security
 
-/// A transaction's content in bytes: what is sealed. Numbers are little-endian, at fixed places, so that the rules can
-/// read theirs without making strings:
+/// The encoding of a transaction's content, which is then sealed. Numbers are little-endian and at fixed offsets, so
+/// that the rules can read them without making strings:
 ///
-///     0  version: 2 if it has something that version 1 can't hold
+///     0  format: 1, or 2 if the payment has something that format 1 can't hold
 ///     1  channel (`PaymentChannel`; 0 none)
 ///     2  minor unit exponent
 ///     3  which optional strings follow: see `PaymentField.Row.flag`
@@ -17,12 +17,31 @@ public import Security
 ///    26  user key, 34 merchant key, 42 device key (0 none), 8 bytes each
 ///    50  strings, each a 16-bit length and UTF-8: user id, merchant, location, then the optional ones
 ///
-/// In version 2 the first three strings may be empty, and their keys are then 0. After the strings come the kind
+/// In format 2 the first three strings may be empty, and their keys are then 0. After the strings come the kind
 /// (`EventKind`), the outcome (`PaymentOutcome`; 0 none), and up to the end the `OwnFields`.
 public enum TransactionBody {
-    /// In the order of the bytes, which is that of `PaymentTexts.Part`.
+    /// The offsets in bytes from the table above.
+    private enum Offset {
+        static let format = 0
+        static let channel = 1
+        static let exponent = 2
+        static let flags = 3
+        static let currency = 4
+        static let country = 8
+        static let amount = 10
+        static let time = 18
+    }
+
+    private static let basicFormat: UInt8 = 1
+    private static let extendedFormat: UInt8 = 2
+    /// No currency has more decimals.
+    private static let maximumExponent: UInt8 = 4
+    /// The room that is reserved for a body without its own fields.
+    private static let estimatedBytes = 192
+
+    /// The fields that are strings, in the order of the bytes, which is that of `PaymentTexts.Part`.
     private static let strings = PaymentField.texts.filter { $0.row.isFixed || $0.row.flag != 0 }
-    /// For each string; zero if it is always there.
+    /// The flag of each string, or zero if the string is always there.
     private static let stringFlags: [UInt8] = strings.map(\.row.flag)
     private static let knownFlags = strings.reduce(0) { $0 | $1.row.flag }
     private static let hasIP = PaymentField.ip.row.flag
@@ -32,12 +51,12 @@ public enum TransactionBody {
     ///
     /// The merchant key is that of the merchant id where there is one, else that of the merchant's name.
     public static func encode(_ transaction: Transaction, _ blindIndex: BlindIndex) -> [UInt8] {
-        var writer = ByteWriter(reservingCapacity: 192 + transaction.fields.bytes.count)
-        let isFirstVersion =
+        var writer = ByteWriter(reservingCapacity: estimatedBytes + transaction.fields.bytes.count)
+        let fitsBasicFormat =
             !transaction.userID.isEmpty && !transaction.location.isEmpty && transaction.reference == nil
             && transaction.kind == nil && transaction.outcome == nil && transaction.fields.isEmpty
             && transaction.providerReference == nil
-        writer.write(UInt8(isFirstVersion ? 1 : 2))
+        writer.write(fitsBasicFormat ? basicFormat : extendedFormat)
         writer.write(transaction.channel.flatMap { PaymentChannel(name: $0)?.rawValue } ?? 0)
         writer.write(transaction.amount.currency.exponent)
         writer.write(strings.reduce(UInt8(0)) { transaction[$1] == nil ? $0 : $0 | $1.row.flag })
@@ -51,25 +70,25 @@ public enum TransactionBody {
         for field in strings {
             if let text = transaction[field] ?? (field.row.isFixed ? "" : nil) { writer.writeString(text) }
         }
-        guard !isFirstVersion else { return writer.bytes }
+        guard !fitsBasicFormat else { return writer.bytes }
         writer.write(transaction.eventKind.rawValue)
         writer.write(transaction.outcome.flatMap(PaymentField.outcome.number) ?? 0)
         writer.append(transaction.fields.bytes)
         return writer.bytes
     }
 
-    /// An encoded body, sealed for the id: it opens with no other.
+    /// Seals an encoded body, so that it opens only with this id.
     public static func seal(_ body: [UInt8], of id: TransactionID, _ sealer: Sealer) -> [UInt8] {
         body.withUnsafeBytes { plain in id.withBigEndianBytes { sealer.seal(plain, associatedData: $0) } }
     }
 
-    /// The whole transaction in a sealed body.
+    /// Decrypts a sealed body and decodes the whole transaction.
     package static func open(_ sealed: [UInt8], of id: TransactionID, _ sealer: Sealer) throws -> Transaction {
         let plain = try sealer.open(sealed, associatedData: id.withBigEndianBytes(Array.init))
         return try plain.withUnsafeBytes { try decode($0) }
     }
 
-    /// What the rules need.
+    /// Decodes the part of a body that rules, profiles and counters need.
     ///
     /// - Parameters:
     ///   - merchantNames: gives the key of the merchant's name also to payments that have the merchant's id.
@@ -83,54 +102,56 @@ public enum TransactionBody {
         var front = try readFront(&reader)
         let hasAddress = addresses != nil && front.flags & hasIP != 0
         let hasCounterparty = front.channel == .transfer && front.flags & hasMerchantID != 0
-        guard bytes[0] > 1 || hasAddress || hasCounterparty || merchantNames != nil || texts != nil else {
+        let isExtended = bytes[Offset.format] > basicFormat
+        guard isExtended || hasAddress || hasCounterparty || merchantNames != nil || texts != nil else {
             return front.event
         }
-        let places = try readStrings(&reader, &front)
-        if hasAddress, let addresses { front.event.setAddress(bytes[.ip, places], addresses.field) }
+        let ranges = try readStrings(&reader, &front)
+        if hasAddress, let addresses { front.event.setAddress(bytes[.ip, ranges], addresses.field) }
         // Counters may look the name up in a list, on every node.
         if let merchantNames = merchantNames ?? texts, front.flags & hasMerchantID != 0 {
-            front.event.merchantNameKey = merchantNames.merchant(name: bytes[.merchant, places])
+            front.event.merchantNameKey = merchantNames.merchant(name: bytes[.merchant, ranges])
         }
         if hasCounterparty, let addresses {
-            front.event.setCounterparty(addresses.index(bytes[.merchantID, places], in: .user))
+            front.event.setCounterparty(addresses.index(bytes[.merchantID, ranges], in: .user))
         }
         guard texts != nil || addresses != nil else { return front.event }
         let start = reader.offset
         try OwnFields.skip(&reader)
         if let addresses { front.event.setDetails(from: .init(rebasing: bytes[start...]), addresses.field) }
         if let texts {
-            front.event.texts = PaymentTexts(Array(bytes), places, fieldsFrom: start, hash: texts.field)
+            front.event.texts = PaymentTexts(Array(bytes), ranges, fieldsFrom: start, hash: texts.field)
         }
         return front.event
     }
 
     /// What a payment can share with those of other users. The bytes are parts of the body.
     package struct Links {
-        /// With the keys of merchant and device.
+        /// The event, which has the keys of the merchant and the device.
         package let event: PaymentEvent
         package let hasMerchantID: Bool
         package let merchant: UnsafeRawBufferPointer
         package let address: UnsafeRawBufferPointer?
-        /// Of the names and ids. False: they may be in another form, as version 0.1 stored them.
+        /// Whether the names and ids are certainly in their normal form. A stored body of format 1 may have texts that
+        /// are not normalised.
         package let isInNormalForm: Bool
     }
 
     package static func decodeLinks(_ bytes: UnsafeRawBufferPointer) throws(MalformedBytes) -> Links {
         var reader = ByteReader(bytes)
         var front = try readFront(&reader)
-        let places = try readStrings(&reader, &front)
+        let ranges = try readStrings(&reader, &front)
         func isNormal(_ part: PaymentTexts.Part) -> Bool {
-            NormalForm.holds(for: bytes[part, places].assumingMemoryBound(to: UInt8.self))
+            NormalForm.holds(for: bytes[part, ranges].assumingMemoryBound(to: UInt8.self))
         }
         return Links(
-            event: front.event, hasMerchantID: front.flags & hasMerchantID != 0, merchant: bytes[.merchant, places],
-            address: front.flags & hasIP == 0 ? nil : bytes[.ip, places],
-            isInNormalForm: bytes[0] > 1
+            event: front.event, hasMerchantID: front.flags & hasMerchantID != 0, merchant: bytes[.merchant, ranges],
+            address: front.flags & hasIP == 0 ? nil : bytes[.ip, ranges],
+            isInNormalForm: bytes[Offset.format] > basicFormat
                 || (isNormal(.user) && isNormal(.merchant) && isNormal(.merchantID) && isNormal(.device)))
     }
 
-    /// The whole transaction; its fields are checked again, so that what comes out is valid.
+    /// Decodes the whole transaction. Its fields are checked again, so the result is valid.
     public static func decode(_ bytes: UnsafeRawBufferPointer) throws(MalformedBytes) -> Transaction {
         var reader = ByteReader(bytes)
         var front = try readFront(&reader)
@@ -139,16 +160,17 @@ public enum TransactionBody {
         }
         guard let amount = front.event.currency == .noMoney ? .noMoney : money,
             amount.currency.exponent == front.event.minorUnitExponent
-        else { throw MalformedBytes(offset: 4, reason: "no known currency") }
+        else { throw MalformedBytes(offset: Offset.currency, reason: "no known currency") }
         var transaction = Transaction(amount: amount, occurredAtMicroseconds: front.event.occurredAtMicroseconds)
         transaction.channel = front.channel?.name
         for field in strings where field.row.isFixed || front.flags & field.row.flag != 0 {
             transaction[field] = try reader.readString()
         }
-        if bytes[0] > 1 {
+        if bytes[Offset.format] > basicFormat {
             try readKind(&reader, &front)
             transaction[.kind] = front.event.kind.name
-            (transaction.outcome, transaction.fields) = (front.event.outcome?.name, try OwnFields(from: &reader))
+            transaction.outcome = front.event.outcome?.name
+            transaction.fields = try OwnFields(from: &reader)
         }
         if front.event.country != transaction.understoodCountry { transaction.country = front.event.country }
         try reader.expectEnd()
@@ -161,45 +183,50 @@ public enum TransactionBody {
             ?? 0
     }
 
-    /// As if the payment had occurred at the time zero.
+    /// Returns the body with zero as its time of occurrence.
     static func withoutTime(_ body: [UInt8]) -> [UInt8] {
         var content = body
-        content.withUnsafeMutableBytes { $0.storeBytes(of: 0, toByteOffset: 18, as: Int64.self) }
+        content.withUnsafeMutableBytes { $0.storeBytes(of: 0, toByteOffset: Offset.time, as: Int64.self) }
         return content
     }
 
-    /// The content that a repetition has in common with the payment of the same id. It has the country as version 0.1
-    /// reads it from the location, so that payments from that time are recognised. A country that the location does
-    /// not name is content of its own.
+    /// Returns the content from which a payment's fingerprint is computed.
+    ///
+    /// A repetition must get the stored fingerprint, however well `Country.ofLocation` understands the location. So the
+    /// content has the country by a fixed, strict reading of the location. A given country that the location does not
+    /// name stays as it is.
     static func lastingContent(_ body: [UInt8], of transaction: Transaction) -> [UInt8] {
         if let given = transaction.country, given != .unknown, !Country.mayBe(given, at: transaction.location) {
             return body
         }
         let country = Country.ofLocationIn0_1(transaction.location)
-        let (low, high) = (UInt8(truncatingIfNeeded: country.rawValue), UInt8(country.rawValue >> 8))
-        guard (body[8], body[9]) != (low, high) else { return body }
+        let low = UInt8(truncatingIfNeeded: country.rawValue)
+        let high = UInt8(country.rawValue >> 8)
+        guard body[Offset.country] != low || body[Offset.country + 1] != high else { return body }
         var content = body
-        (content[8], content[9]) = (low, high)
+        content[Offset.country] = low
+        content[Offset.country + 1] = high
         return content
     }
 
+    /// The part of a body that is at fixed offsets.
     private struct Front {
         let channel: PaymentChannel?
         let flags: UInt8
         var event: PaymentEvent
     }
 
-    /// Reads all between the front and the own fields.
+    /// Reads everything between the front and the own fields, and returns the ranges of the strings.
     private static func readStrings(
         _ reader: inout ByteReader, _ front: inout Front
     ) throws(MalformedBytes) -> PaymentTexts.Places {
-        var places = PaymentTexts.Places(repeating: 0..<0)
+        var ranges = PaymentTexts.Places(repeating: 0..<0)
         for (part, flag) in stringFlags.enumerated() where front.flags & flag == flag {
             let count = try reader.readStringBytes().count
-            if part < places.count { places[part] = reader.offset - count..<reader.offset }
+            if part < ranges.count { ranges[part] = reader.offset - count..<reader.offset }
         }
-        if reader.bytes[0] > 1 { try readKind(&reader, &front) }
-        return places
+        if reader.bytes[Offset.format] > basicFormat { try readKind(&reader, &front) }
+        return ranges
     }
 
     private static func readKind(_ reader: inout ByteReader, _ front: inout Front) throws(MalformedBytes) {
@@ -212,26 +239,30 @@ public enum TransactionBody {
     }
 
     private static func readFront(_ reader: inout ByteReader) throws(MalformedBytes) -> Front {
-        let version = try reader.read(UInt8.self)
-        guard 1...2 ~= version else { throw MalformedBytes(offset: 0, reason: "version \(version) is unknown") }
+        let format = try reader.read(UInt8.self)
+        guard basicFormat...extendedFormat ~= format else {
+            throw MalformedBytes(offset: Offset.format, reason: "version \(format) is unknown")
+        }
         let channelNumber = try reader.read(UInt8.self)
         let channel = PaymentChannel(rawValue: channelNumber)
         guard channel != nil || channelNumber == 0 else {
-            throw MalformedBytes(offset: 1, reason: "channel \(channelNumber) is unknown")
+            throw MalformedBytes(offset: Offset.channel, reason: "channel \(channelNumber) is unknown")
         }
         let exponent = try reader.read(UInt8.self)
-        guard exponent <= 4 else { throw MalformedBytes(offset: 2, reason: "a minor unit of \(exponent) decimals") }
+        guard exponent <= maximumExponent else {
+            throw MalformedBytes(offset: Offset.exponent, reason: "a minor unit of \(exponent) decimals")
+        }
         let flags = try reader.read(UInt8.self)
-        guard flags & ~knownFlags == 0 else { throw MalformedBytes(offset: 3, reason: "unknown flags") }
+        guard flags & ~knownFlags == 0 else { throw MalformedBytes(offset: Offset.flags, reason: "unknown flags") }
         let currency = CurrencyTag(rawValue: try reader.read())
         let country = CountryTag(rawValue: try reader.read())
         let amount = try reader.read(Int64.self)
         guard 0...Amount.maximumMinorUnits ~= amount else {
-            throw MalformedBytes(offset: 10, reason: "an amount outside its range")
+            throw MalformedBytes(offset: Offset.amount, reason: "an amount outside its range")
         }
         let time = try reader.read(Int64.self)
         guard PaymentEvent.occurredAtRange ~= time else {
-            throw MalformedBytes(offset: 18, reason: "a time outside its range")
+            throw MalformedBytes(offset: Offset.time, reason: "a time outside its range")
         }
         let userKey = try reader.read(UInt64.self)
         let merchantKey = try reader.read(UInt64.self)
@@ -246,13 +277,13 @@ public enum TransactionBody {
 }
 
 extension UnsafeRawBufferPointer {
-    fileprivate subscript(part: PaymentTexts.Part, places: PaymentTexts.Places) -> Self {
-        Self(rebasing: self[places[part.rawValue]])
+    fileprivate subscript(part: PaymentTexts.Part, ranges: PaymentTexts.Places) -> Self {
+        Self(rebasing: self[ranges[part.rawValue]])
     }
 }
 
 extension BlindIndex {
-    /// That of `Transaction.customer(of:)`.
+    /// Returns the key of `Transaction.customer(of:)`.
     package func customer(of event: PaymentEvent, _ id: TransactionID) -> UInt64 {
         event.userKey == 0 ? index(id.description, in: .user) : event.userKey
     }
@@ -261,7 +292,7 @@ extension BlindIndex {
     package func merchant(id: String) -> UInt64 { index("i\(id)", in: .merchant) }
     package func merchant(name: String) -> UInt64 { index("n\(name)", in: .merchant) }
 
-    /// The same for a name in UTF-8, without an allocation: every node does this for every payment.
+    /// Hashes a name in UTF-8 without an allocation, because every node does this for every payment.
     package func merchant(name: UnsafeRawBufferPointer) -> UInt64 {
         withUnsafeTemporaryAllocation(byteCount: name.count + 1, alignment: 1) { text in
             text[0] = UInt8(ascii: "n")

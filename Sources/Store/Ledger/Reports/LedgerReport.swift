@@ -1,6 +1,6 @@
 public import Basics
 
-/// An outcome or a label in its place among payments.
+/// An outcome or a label with its position among payments.
 public struct LedgerReport: Sendable, Equatable {
     public enum Content: Sendable, Equatable {
         case outcome(LedgerOutcome)
@@ -40,7 +40,7 @@ extension Command {
 }
 
 extension [LedgerGroup] {
-    /// With their places among the payments of all groups.
+    /// The reports of all groups, with their positions among the payments of the whole entry.
     var reports: [LedgerReport] {
         var all: [LedgerReport] = []
         var payments = 0
@@ -69,20 +69,26 @@ extension LedgerReport: ByteCodable {
         after = Int(try reader.read(UInt32.self))
     }
 
-    /// Reads the reports of a group that has some, and so many payments.
+    /// Reads the reports of a group with so many payments. There must be at least one, and their positions must not
+    /// fall.
     static func read(_ reader: inout ByteReader, among payments: Int) throws(MalformedBytes) -> [LedgerReport] {
         let reports: [LedgerReport] = try reader.readArray()
-        let places = reports.map(\.after) + [payments]
-        guard !reports.isEmpty, places == places.sorted() else {
+        let positions = reports.map(\.after) + [payments]
+        guard !reports.isEmpty, positions == positions.sorted() else {
             throw MalformedBytes(offset: reader.offset, reason: "reports that have no place among the payments")
         }
         return reports
     }
 
+    /// Estimates, in bytes, of an outcome and a label without their bodies.
+    private static let estimatedOutcomeBytes = 96
+    private static let estimatedLabelBytes = 160
+
     var byteCountEstimate: Int {
         switch content {
-        case .outcome(let outcome): 96 + outcome.body.count + (outcome.amendment?.body.count ?? 0)
-        case .label(let label): 160 + label.body.count
+        case .outcome(let outcome):
+            Self.estimatedOutcomeBytes + outcome.body.count + (outcome.amendment?.body.count ?? 0)
+        case .label(let label): Self.estimatedLabelBytes + label.body.count
         }
     }
 }

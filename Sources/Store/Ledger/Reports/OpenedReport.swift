@@ -15,7 +15,7 @@ struct OpenedReport {
     /// The payment's position in the same entry, while the report still lacks the decision about it.
     var undecidedPayment: Int?
 
-    /// As the log holds it.
+    /// The report as the log holds it.
     var stored: LedgerReport {
         switch content {
         case .outcome(let opened): LedgerReport(.outcome(opened.outcome), after: after)
@@ -23,7 +23,7 @@ struct OpenedReport {
         }
     }
 
-    /// With all that depends on the decision about its payment.
+    /// Returns the report with everything that depends on the decision about its payment.
     func decided(as payment: KnownPayment) -> OpenedReport {
         switch content {
         case .outcome(let opened): OpenedReport(content: .outcome(opened.decided(as: payment)), after: after)

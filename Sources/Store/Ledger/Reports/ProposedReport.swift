@@ -1,16 +1,16 @@
 public import Basics
 import Detection
 
-/// An outcome or a label that shares an entry with payments, on its way to the leader. From version 0.5 on.
+/// An outcome or a label that shares an entry with payments, on its way to the leader.
 ///
-/// Counters read outcomes and labels, so a backlog must have each in its place among the payments. With an entry for each,
-/// it would wait for two commits a payment. A live outcome also costs less in the entry of the next decision.
+/// Counters read outcomes and labels, so a backlog must have each at its position among the payments. With an entry for
+/// each, it would wait for two commits a payment. A live outcome also costs less in the entry of the next decision.
 public struct ProposedReport: Sendable, Equatable {
     public enum Content: Sendable, Equatable {
         case outcome(OutcomeReport)
         case label(ProposedLabel)
 
-        /// The payment's.
+        /// The payment's id.
         public var id: TransactionID {
             switch self {
             case .outcome(let report): report.id
@@ -23,7 +23,8 @@ public struct ProposedReport: Sendable, Equatable {
     public struct Source: Sendable, Equatable {
         /// An index of the group's `origins`.
         public let origin: Int
-        /// One of those whose wait the stretch begins. The leader leaves that wait out if it settles the report.
+        /// The record's offset. It is among the range's `StreamWaits.begun`, from which the leader removes it if it
+        /// settles the report.
         public let offset: Int64
 
         public init(origin: Int, offset: Int64) {
@@ -35,7 +36,7 @@ public struct ProposedReport: Sendable, Equatable {
     public let content: Content
     /// The number of the group's records that come before it.
     public let after: Int
-    /// Unless there are none, they name the payment instead of the content's id. The first that a payment has counts.
+    /// If there are any, they name the payment instead of the content's id. The first one that some payment has counts.
     public let references: [IdempotencyKey]
     /// Nil if a request brought it.
     public let source: Source?
@@ -47,8 +48,12 @@ public struct ProposedReport: Sendable, Equatable {
         self.source = source
     }
 
+    /// An estimate, in bytes, of a report without its own fields.
+    private static let estimatedBytes = 128
+
     package var byteCount: Int {
-        if case .outcome(let report) = content { 128 + report.fields.bytes.count } else { 128 }
+        guard case .outcome(let report) = content else { return Self.estimatedBytes }
+        return Self.estimatedBytes + report.fields.bytes.count
     }
 }
 
@@ -85,13 +90,13 @@ extension ProposedReport.Content {
 }
 
 extension ProposedGroup {
-    /// The reports of one request. The answer is `GroupOutcome.reported`.
+    /// Makes a group of the reports of one request. Its answer is `GroupOutcome.reported`.
     package init(reports: [ProposedReport.Content]) {
         self.init(records: [], mayBeKnown: false)
         self.reports = reports.map { ProposedReport($0) }
     }
 
-    /// The group's stretches as the ledger takes them.
+    /// Returns the group's ranges as the log holds them, without the waits of the settled reports.
     ///
     /// - Parameter settled: see `StreamReceipt.settledReports`.
     public func ranges(settling settled: [UInt32]) -> [StreamRange] {
@@ -103,7 +108,7 @@ extension ProposedGroup {
     }
 
     /// Whether each report of a stream is in order, and has a wait of its own.
-    var hasPlaceForEachReport: Bool {
+    var hasWaitForEachReport: Bool {
         var waits = origins.map { Set($0.range.waits.begun) }
         var previous = 0
         for report in reports {

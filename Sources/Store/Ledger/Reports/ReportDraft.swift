@@ -2,7 +2,8 @@ import Basics
 import Detection
 import Security
 
-/// Finds what is new in the outcomes and labels of one entry. Each meets its payment as those before it have left it.
+/// Finds what is new in the outcomes and labels of one entry. Each report sees its payment with all earlier reports
+/// applied.
 ///
 /// It only reads the state. A report that throws leaves the draft as it was, and its error names `position`.
 struct ReportDraft {
@@ -14,7 +15,7 @@ struct ReportDraft {
     private var outcomesOfLabels: [UInt64: LabelOutcome] = [:]
     private let time: Int64
     private let sealer: Sealer
-    /// The state's. The sealer learns of a new key only when its activation is committed.
+    /// The active key according to the state. The sealer learns of a new key only when its activation is committed.
     private let sealingKey: KeyID?
 
     init(_ known: KnownPayments, in state: LedgerState, at time: Int64, sealer: Sealer) {
@@ -31,16 +32,16 @@ struct ReportDraft {
 
     // MARK: Labels
 
-    /// One that comes again, because an election took the answer away, gets the same answer.
+    /// A label that comes again, because its answer was lost in an election, gets the same answer and adds nothing.
     mutating func add(
         _ label: ProposedLabel, at position: Int, in state: LedgerState
-    ) throws(LedgerError) -> (outcome: LabelOutcome, news: [OpenedLabel]) {
+    ) throws(LedgerError) -> (outcome: LabelOutcome, new: [OpenedLabel]) {
         if let first = outcomesOfLabels[label.number] ?? state.outcome(ofLabel: label.number) { return (first, []) }
-        let (outcome, news) = state.outcome(of: label, known, timeMicroseconds: time)
+        let (outcome, newLabels) = state.outcome(of: label, known, timeMicroseconds: time)
         var opened: [OpenedLabel] = []
-        for new in news { opened.append(try bodies.open(new, at: position)) }
-        for new in news {
-            known.note(new)
+        for new in newLabels { opened.append(try bodies.open(new, at: position)) }
+        for new in newLabels {
+            known.record(new)
             if let number = new.number { outcomesOfLabels[number] = new.outcome }
         }
         return (outcome, opened)
@@ -69,6 +70,7 @@ struct ReportDraft {
         return (.accepted, accept(try bodies.open(new, at: position), payment))
     }
 
+    /// Adds the outcome to the draft, so that later reports see it.
     private mutating func accept(_ opened: OpenedOutcome, _ payment: KnownPayment) -> OpenedOutcome {
         let id = opened.outcome.report.id
         known.payments[id]?.outcome = opened.outcome.report
@@ -82,6 +84,7 @@ struct ReportDraft {
         return opened.decided(as: payment)
     }
 
+    /// Compares the report with the whole payment, and makes an `Amendment` if it adds details.
     private func merge(
         _ report: OutcomeReport, into payment: KnownPayment, _ state: LedgerState
     ) throws -> (result: ReportResult, new: LedgerOutcome?) {

@@ -2,9 +2,9 @@ import Basics
 
 /// What an entry of a stored log does to the control state, by the cluster's version at that entry.
 ///
-/// A conversion and a restore apply the entries of every release, and each node begins at another checkpoint. They reach
-/// equal control states only if each entry has exactly the effect that it had when it was written. So these properties
-/// name their versions, and never change.
+/// A conversion and a restore apply the entries of every release, and each node begins at another checkpoint. They
+/// reach equal control states only if each entry has exactly the effect that it had when it was written. So these
+/// properties name their versions, and never change.
 extension ClusterVersion {
     /// Whether the entry that brings this version gives the cluster a timeline and the standard placeholders.
     var hasTimeline: Bool { self >= .v0_4 }

@@ -1,19 +1,24 @@
 public import Basics
 import Detection
 
-/// The log's format.
+/// The format of a log entry's payload. It begins with the format's version (1 byte), a tag (1 byte) and the entry's
+/// time (8 bytes). The command's content follows, and then any answers up to the end.
 extension Command {
     private static let version: UInt8 = 1
+    private static let tagOffset = 1
+    private static let timeOffset = 2
+    private static let headByteCount = 10
 
-    /// Other numbers belong to `ControlState.kinds`.
+    /// The tags of commands. All other numbers belong to `ControlState.kinds`.
     package enum Tag: UInt8 {
+        /// Payments without tokens or scores.
         case transactions = 1
         case verify = 2
-        /// With the models that judged, and what they said of each record.
+        /// Payments without tokens, with the models that judged and what they said of each record.
         case scoredTransactions = 3
         case labels = 4
-        /// With each record's token, and, if there are any, the models that judged and what they said. Those above are
-        /// of earlier versions of the program.
+        /// Payments with their tokens and, if any model judged, with the models and what they said. A leader gives each
+        /// record a token, so the two tags above for payments occur only in stored logs.
         case observedTransactions = 6
         case reviews = 8
         /// As `observedTransactions`, with scores although no model judged: rules fired, or the budget chose.
@@ -26,7 +31,7 @@ extension Command {
         case namedImport = 29
     }
 
-    /// The payload of a log entry. Answers follow the command.
+    /// Returns the payload of a log entry. The answers follow the command.
     public func encode(with answers: [Answer] = []) -> [UInt8] {
         var writer = ByteWriter(reservingCapacity: encodedByteCountEstimate)
         func begin(_ tag: Tag) { begin(number: tag.rawValue) }
@@ -43,10 +48,13 @@ extension Command {
             let form = RecordForm(
                 isObserved: groups.allSatisfy { $0.records.allSatisfy { $0.token != nil } },
                 isScored: models != .none || isChosen)
-            begin(
-                isChosen
-                    ? .chosenTransactions
-                    : form.isObserved ? .observedTransactions : form.isScored ? .scoredTransactions : .transactions)
+            if isChosen {
+                begin(.chosenTransactions)
+            } else if form.isObserved {
+                begin(.observedTransactions)
+            } else {
+                begin(form.isScored ? .scoredTransactions : .transactions)
+            }
             if form.namesModels {
                 writer.writeOptional(models.active?.rawValue)
                 writer.writeOptional(models.shadow?.rawValue)
@@ -86,19 +94,19 @@ extension Command {
         return writer.bytes
     }
 
-    /// What the first bytes of a payload say.
+    /// Reads only the first bytes of a payload. Returns nil if they are not those of a command.
     public static func head(of bytes: [UInt8]) -> (timeMicroseconds: Int64, isVerification: Bool)? {
-        guard bytes.count >= 10, bytes[0] == version else { return nil }
-        let time = bytes.withUnsafeBytes { $0.loadUnaligned(fromByteOffset: 2, as: Int64.self) }
-        return (Int64(littleEndian: time), bytes[1] == Tag.verify.rawValue)
+        guard bytes.count >= headByteCount, bytes[0] == version else { return nil }
+        let time = bytes.withUnsafeBytes { $0.loadUnaligned(fromByteOffset: timeOffset, as: Int64.self) }
+        return (Int64(littleEndian: time), bytes[tagOffset] == Tag.verify.rawValue)
     }
 
-    /// Nil unless the payload is a change of this kind. Quick for other payloads.
+    /// Returns nil unless the payload is a change of this kind. It does not decode other payloads.
     public static func change<Kind: Change>(in bytes: [UInt8], as type: Kind.Type) -> Kind? {
         bytes.starts(with: [version, Kind.kind.tag]) ? try? decode(bytes).change(as: type) : nil
     }
 
-    /// Survives any bytes.
+    /// Throws for bytes that are no command, and never traps.
     public static func decode(_ bytes: [UInt8]) throws(MalformedBytes) -> Command {
         try decodeWithAnswers(bytes).command
     }
@@ -118,7 +126,8 @@ extension Command {
     private init(from reader: inout ByteReader) throws(MalformedBytes) {
         let version = try reader.read(UInt8.self)
         guard version == Self.version else { throw MalformedBytes(offset: 0, reason: "version \(version) is unknown") }
-        let (number, time) = (try reader.read(UInt8.self), try reader.read(Int64.self))
+        let number = try reader.read(UInt8.self)
+        let time = try reader.read(Int64.self)
         guard let tag = Tag(rawValue: number) else {
             let author = try reader.readString(where: Self.isValid(author:))
             self = .change(timeMicroseconds: time, author: author, try reader.readChange { $0.tag == number })
@@ -169,23 +178,51 @@ extension Command {
     private var encodedByteCountEstimate: Int {
         switch self {
         case .transactions(_, let groups, _):
-            groups.reduce(64) { $0 + $1.byteCountEstimate }
+            groups.reduce(ByteEstimate.entry) { $0 + $1.byteCountEstimate }
         case .labels(_, let labels):
-            labels.reduce(64) { $0 + LedgerLabel.minimumByteCount + 96 + $1.body.count }
-        case .import(_, let batch): 64 + 320 * (batch.records.count + batch.labels.count)
-        case .audit(_, let block): block.links.count + 64
-        case .change(_, _, let change): change.byteCount + 512
-        case .reviews(_, let reviews): reviews.reduce(64) { $0 + $1.byteCount }
+            labels.reduce(ByteEstimate.entry) {
+                $0 + LedgerLabel.minimumByteCount + ByteEstimate.labelExtras + $1.body.count
+            }
+        case .import(_, let batch):
+            ByteEstimate.entry + ByteEstimate.importedRow * (batch.records.count + batch.labels.count)
+        case .audit(_, let block): ByteEstimate.entry + block.links.count
+        case .change(_, _, let change): ByteEstimate.changeEntry + change.byteCount
+        case .reviews(_, let reviews): reviews.reduce(ByteEstimate.entry) { $0 + $1.byteCount }
         case .outcomes(_, let outcomes):
-            outcomes.reduce(64) { $0 + 64 + $1.body.count + ($1.amendment?.body.count ?? 0) }
-        case .verify, .answer: 32
+            outcomes.reduce(ByteEstimate.entry) {
+                $0 + ByteEstimate.outcome + $1.body.count + ($1.amendment?.body.count ?? 0)
+            }
+        case .verify, .answer: ByteEstimate.emptyEntry
         }
     }
 }
 
-/// What an entry holds of each record.
+/// Estimates, in bytes, of the parts of an entry. They only size the buffer, so that encoding seldom has to enlarge it.
+private enum ByteEstimate {
+    /// An entry without its list of groups, labels or the like.
+    static let entry = 64
+    static let emptyEntry = 32
+    /// An entry with the author of a change, without the change itself.
+    static let changeEntry = 512
+    /// A group without its records, dead letters and reports.
+    static let group = 128
+    /// A dead letter without its content.
+    static let deadLetter = 256
+    /// The optional parts of a record.
+    static let recordExtras = 38
+    /// The source and the optional parts of a label.
+    static let labelExtras = 96
+    /// An outcome without its bodies.
+    static let outcome = 64
+    /// An imported payment or label with its body.
+    static let importedRow = 320
+}
+
+/// Which optional parts an entry holds of each record.
 private struct RecordForm {
+    /// Whether each record has its token.
     let isObserved: Bool
+    /// Whether each record has its `RecordScores`.
     let isScored: Bool
 
     static let whole = RecordForm(isObserved: true, isScored: true)
@@ -203,9 +240,12 @@ extension LedgerGroup {
     private static let hasReports: UInt8 = 16
 
     fileprivate var byteCountEstimate: Int {
-        var count = 128
-        for letter in deadLetters { count += 256 + letter.content.count }
-        for record in records { count += LedgerRecord.minimumByteCount + 38 + record.body.count + record.reasons.count }
+        var count = ByteEstimate.group
+        for letter in deadLetters { count += ByteEstimate.deadLetter + letter.content.count }
+        for record in records {
+            count +=
+                LedgerRecord.minimumByteCount + ByteEstimate.recordExtras + record.body.count + record.reasons.count
+        }
         for report in reports { count += report.byteCountEstimate }
         return count
     }
@@ -236,14 +276,17 @@ extension LedgerGroup {
         let flags = allFlags & ~Self.hasReports
         switch flags {
         case 0:
-            (key, source, deadLetters) = (nil, nil, [])
+            key = nil
+            source = nil
+            deadLetters = []
         case _ where flags & ~(Self.hasLastRecord | Self.hasWaits) == Self.hasSource:
             key = nil
             source = try StreamRange(
                 from: &reader, hasLastRecord: flags & Self.hasLastRecord != 0, hasWaits: flags & Self.hasWaits != 0)
             deadLetters = try reader.readArray()
         case Self.hasKey:
-            (source, deadLetters) = (nil, [])
+            source = nil
+            deadLetters = []
             let digest = try reader.read(UInt128.self)
             let fingerprint = try reader.read(UInt64.self)
             let first = try TransactionID(from: &reader)
@@ -291,7 +334,8 @@ extension LedgerRecord {
         score = scored.score
         reasons = scored.reasons
         (body, references) = try reader.readBody()
-        token = form.isObserved ? try reader.take(16).loadUnaligned(as: Token.self) : nil
+        token = form.isObserved ? try reader.take(MemoryLayout<Token>.size).loadUnaligned(as: Token.self) : nil
+        // The bytes of a token are within -127...127.
         guard token?.min() != .min else { throw MalformedBytes(offset: reader.offset, reason: "no payment's token") }
         scores = form.isScored ? try RecordScores(from: &reader) : .none
     }

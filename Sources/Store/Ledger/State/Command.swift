@@ -15,8 +15,8 @@ public struct LedgerRecord: Sendable, Equatable {
     /// Sealed, as in `ProposedRecord`.
     public let body: [UInt8]
     public let references: ReferenceKeys
-    /// What the leader's observation left for the user's history: a node that folds the record need not observe it
-    /// again. Nil in entries of earlier versions of the program alone.
+    /// What the leader's observation adds to the user's history, so that a node that applies the record need not
+    /// observe it again. A leader always sets it, but stored entries may lack it.
     public var token: Token?
     public let scores: RecordScores
 
@@ -54,18 +54,19 @@ public struct LedgerKey: Sendable, Equatable {
     }
 }
 
-/// What is new of one proposed group. `records` may be empty: then every record was a duplicate, and the key, or how
-/// far the stream has come, alone is news. A key that outlived its 24 hours may come again; it then replaces what was
-/// known of it.
+/// The new part of one proposed group.
+///
+/// `records` may be empty, for example if every record was a duplicate and only the key or the stream's offset is new.
+/// A key may come again after its 24 hours, and then replaces what was known of it.
 public struct LedgerGroup: Sendable, Equatable {
     public let key: LedgerKey?
     public let records: [LedgerRecord]
-    /// The stretch of a stream that the group settles; such a group has no key. Its records may also come from the
-    /// stretches of the next groups: see `StreamInterleaving`.
+    /// The range of a stream that the group settles. Such a group has no key. Its records may also come from the ranges
+    /// of the next groups: see `StreamInterleaving`.
     public let source: StreamRange?
-    /// Of that stretch.
+    /// The dead letters of that range.
     public let deadLetters: [DeadLetter]
-    /// The outcomes and labels among its records. From version 0.5 on.
+    /// The outcomes and labels among the records.
     public let reports: [LedgerReport]
 
     public init(key: LedgerKey?, records: [LedgerRecord], reports: [LedgerReport] = []) {
@@ -85,9 +86,10 @@ public struct LedgerGroup: Sendable, Equatable {
     }
 }
 
-/// The payload of a log entry of kind `command`. Each has the entry's time, never less than the entry's before.
+/// The payload of a log entry of kind `command`. Each has the entry's time, which is never less than that of the entry
+/// before.
 public enum Command: Sendable, Equatable {
-    /// The time is the acceptance time of the records. `models` judged them; with none of them, no record has scores.
+    /// Payments, with the models that judged them. The time is the acceptance time of the records.
     case transactions(timeMicroseconds: Int64, groups: [LedgerGroup], models: JudgingModels = .none)
     /// Asks every node for the digest of its content at this entry. Changes nothing.
     case verify(timeMicroseconds: Int64, id: UInt64)
@@ -101,12 +103,12 @@ public enum Command: Sendable, Equatable {
     case reviews(timeMicroseconds: Int64, [LedgerReview])
     /// Records of the audit log.
     case audit(timeMicroseconds: Int64, AuditBlock)
-    /// `author` is a token's subject.
+    /// A `Change` of the control state. `author` is a token's subject.
     case change(timeMicroseconds: Int64, author: String, any Change)
     /// Only carries the `Answer` to a request that has changed nothing here.
     case answer(timeMicroseconds: Int64)
 
-    /// Of the author of a change.
+    /// The greatest length of the author of a change or a review.
     public static let maximumAuthorBytes = 255
 
     package static func isValid(author: String) -> Bool { author.utf8.count <= maximumAuthorBytes }
@@ -119,7 +121,7 @@ public enum Command: Sendable, Equatable {
         }
     }
 
-    /// Nil unless it is a change of this kind.
+    /// Returns nil unless the command is a change of this kind.
     public func change<Kind: Change>(as type: Kind.Type) -> Kind? {
         if case .change(_, _, let change) = self { change as? Kind } else { nil }
     }

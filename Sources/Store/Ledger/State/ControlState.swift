@@ -1,9 +1,10 @@
 public import Basics
 import Detection
 
-/// All of the replicated state but its large memories: settings, counts and positions.
+/// The small parts of the replicated state: settings, counts and positions.
 ///
-/// Copies are cheap. The leader keeps one with each entry until that is committed, which undoes whatever the entry did here.
+/// Copies are cheap. The leader keeps one with each entry until that is committed, which undoes whatever the entry did
+/// here.
 public struct ControlState: Sendable, Equatable {
     /// Every kind of change. The log, the messages between nodes, the simulator and the tests read this list.
     public static let kinds: [any Change.Type] = [
@@ -14,15 +15,16 @@ public struct ControlState: Sendable, Equatable {
         RebuildStep.self, JobBookmark.self,
     ]
 
-    /// What all nodes keep to.
+    /// The version whose formats and computations all nodes use.
     public internal(set) var clusterVersion = ClusterVersion.initial
     /// Nil until the cluster is founded.
     public internal(set) var timeline: Timeline?
+    /// Nothing reads it, but it is part of the state's bytes.
     var remembered: RememberedProfiles?
-    /// Nil unless one is under way.
+    /// The undo of imports that is under way, if there is one.
     public internal(set) var importUndo: ImportUndo?
     public internal(set) var bookmarks = JobBookmarks()
-    /// Payments taken since the log began.
+    /// The number of payments that were accepted since the log began.
     public internal(set) var transactionCount: UInt64 = 0
     /// Payments over time. Nil until the cluster is founded.
     public internal(set) var activity: Activity?
@@ -31,9 +33,9 @@ public struct ControlState: Sendable, Equatable {
     var reports = ModelReports()
     package internal(set) var watches = ModelWatches()
     var ruleHits = RuleHits()
-    /// Nil before the first step.
+    /// The last step of the training, or nil before the first.
     public internal(set) var training: TrainingNote?
-    /// Kept while the registry has an alert limit.
+    /// They are kept up to date while the registry has an alert limit.
     public internal(set) var budgets = AlertBudgets()
     public internal(set) var revocations = Revocations()
     public internal(set) var approvals = Approvals()
@@ -44,14 +46,14 @@ public struct ControlState: Sendable, Equatable {
     public internal(set) var rotation: KeyRotation?
     public internal(set) var privacy = PrivacyState()
     public internal(set) var purges = Purges()
-    /// How far each stream has been taken.
+    /// How far each stream has been applied.
     public internal(set) var streams = StreamOffsets()
     public internal(set) var deliveries = DeliveryState()
     public internal(set) var shards = ShardVotes()
     public internal(set) var backups = BackupProgress()
     /// The cluster was restored, and leaves webhooks and Kafka alone until an operator resumes them.
     public internal(set) var isPaused = false
-    /// The answers that had to make room for newer ones before their time was over.
+    /// The number of answers that had to make room for newer ones before they expired.
     public internal(set) var droppedAnswers: UInt64 = 0
 
     /// The last parts of a checkpoint, in their order. A new part goes at the end.
@@ -93,17 +95,19 @@ public struct ControlState: Sendable, Equatable {
     /// Whether a leader can go on from this state. If not, the cluster must be founded or converted first.
     public var isCurrent: Bool { clusterVersion.isSupported }
 
-    /// The last purge that nodes can make. That of an erasure waits until the records are swept.
+    /// The last purge that nodes can make. The purge of an erasure waits until the records are swept.
     public var possiblePurge: UInt64 {
         privacy.unswept.first.map { $0.purge - 1 } ?? purges.due
     }
 
-    /// How this model does; nil: it is not kept.
+    /// Returns how this model performs, or nil if no report is kept for it.
     public func report(of model: ModelID) -> ModelReport? { reports[model] }
 }
 
 extension ControlState {
+    /// A part of the control state in a checkpoint, with its encoder and decoder.
     struct Part {
+        /// The first cluster version whose checkpoints have the part.
         let since: ClusterVersion
         let encode: (ControlState, inout ByteWriter) -> Void
         let decode: (inout ControlState, inout ByteReader) throws -> Void

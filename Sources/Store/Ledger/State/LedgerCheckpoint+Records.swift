@@ -12,8 +12,8 @@ extension LedgerCheckpoint {
         "\(directory)/\(fileName(index: index))\(folderSuffix)"
     }
 
-    /// Writes the state's changes to its store, and saves that in `directory`. The caller then writes the file. No other
-    /// copy of the state may write meanwhile. A state without storage has its records in the file.
+    /// Writes the state's changes to its store, and saves that in `directory`. The caller then writes the file. No
+    /// other copy of the state may write meanwhile. A state without storage has its records in the file.
     package init(
         savingRecordsOf state: inout LedgerState, in directory: String, clusterID: String, term: Term,
         membership: Membership, pace: Pace = .unlimited
@@ -25,7 +25,8 @@ extension LedgerCheckpoint {
             state: state.records.hasStorage ? state.encodeHead(pace: pace) : state.encode())
     }
 
-    /// The state, with a working copy of its records. Throws `FileError.damaged` with the folder's path if they are damaged.
+    /// Returns the state, with a working copy of its records. Throws `FileError.damaged` with the folder's path if they
+    /// are damaged.
     package func open(in directory: String, _ storage: StateStorage) throws -> LedgerState {
         let head = try LedgerState.Head(decoding: state, configuration: storage.configuration)
         let folder = Self.recordFolder(index: index, in: directory)

@@ -2,7 +2,7 @@ package import Basics
 public import Raft
 import Security
 
-/// The ledger's state at one index, as a file; it spares replaying the log from its beginning.
+/// The ledger's state at one index, as a file. With it, a node need not replay the log from its beginning.
 ///
 /// Numbers are little-endian:
 ///
@@ -14,14 +14,14 @@ import Security
 ///        length of the state, 8 bytes; the state
 ///   end  SHA-256 of all before, 32 bytes
 public struct LedgerCheckpoint: Sendable, Equatable {
-    /// 1...64 bytes.
+    /// Its length is within `clusterIDByteCounts`.
     public let clusterID: String
     public let index: LogIndex
     /// The term of the entry at `index`.
     public let term: Term
-    /// The newest at or below `index`.
+    /// The newest membership at or below `index`.
     public let membership: Membership
-    /// What `LedgerState.encodeHead` gave; of a file that was read, the file's own bytes, not copied.
+    /// The result of `LedgerState.encodeHead`. For a file that was read, it is a slice of the file's bytes and no copy.
     public let state: ArraySlice<UInt8>
 
     public init(clusterID: String, index: LogIndex, term: Term, membership: Membership, state: [UInt8]) {
@@ -31,7 +31,7 @@ public struct LedgerCheckpoint: Sendable, Equatable {
     private init(
         clusterID: String, index: LogIndex, term: Term, membership: Membership, state: ArraySlice<UInt8>
     ) {
-        precondition(1...64 ~= clusterID.utf8.count, "a cluster id has 1 to 64 bytes")
+        precondition(Self.clusterIDByteCounts ~= clusterID.utf8.count, "a cluster id has 1 to 64 bytes")
         self.clusterID = clusterID
         self.index = index
         self.term = term
@@ -41,11 +41,18 @@ public struct LedgerCheckpoint: Sendable, Equatable {
 
     private static let magic = Array("RDBTLEDG".utf8)
     private static let version: UInt32 = 2
+    private static let versionOffset = 8
+    private static let clusterIDOffset = 12
+    private static let clusterIDByteCounts = 1...64
+    /// The digits of the greatest index.
+    private static let indexDigits = 20
+    /// The room that is reserved for everything before the state.
+    private static let estimatedFrontBytes = 128
 
-    /// The file's name: indexes sort as text does.
+    /// Returns the file's name. The index has leading zeros, so that names sort as their indexes do.
     public static func fileName(index: LogIndex) -> String {
         let digits = String(index.rawValue)
-        return "ledger-\(String(repeating: "0", count: 20 - digits.utf8.count))\(digits).checkpoint"
+        return "ledger-\(String(repeating: "0", count: indexDigits - digits.utf8.count))\(digits).checkpoint"
     }
 
     // MARK: Writing
@@ -61,9 +68,9 @@ public struct LedgerCheckpoint: Sendable, Equatable {
         return path
     }
 
-    /// Gives the file's content in pieces of at most 1 MiB. The digest at its end is made on the way, so that the pace
-    /// at which the pieces are taken holds for all of the work.
-    package func forEachPiece<Failure>(_ take: (UnsafeRawBufferPointer) throws(Failure) -> Void) throws(Failure) {
+    /// Passes the file's content to `consume` in pieces of at most 1 MiB. The digest at its end is computed on the way,
+    /// so the pace of `consume` holds for all of the work.
+    package func forEachPiece<Failure>(_ consume: (UnsafeRawBufferPointer) throws(Failure) -> Void) throws(Failure) {
         let digest = SHA256Stream()
         for part in [front[...], state] {
             try part.withUnsafeBufferPointer { bytes throws(Failure) in
@@ -71,17 +78,17 @@ public struct LedgerCheckpoint: Sendable, Equatable {
                     let end = min(start + FileSystem.pieceBytes, bytes.count)
                     let piece = UnsafeRawBufferPointer(UnsafeBufferPointer(rebasing: bytes[start..<end]))
                     digest.update(piece)
-                    try take(piece)
+                    try consume(piece)
                 }
             }
         }
         try digest.finish().bytes.withUnsafeBufferPointer { bytes throws(Failure) in
-            try take(UnsafeRawBufferPointer(bytes))
+            try consume(UnsafeRawBufferPointer(bytes))
         }
     }
 
-    /// Deletes all checkpoints but the newest `count`, and what interrupted writes left. Not while one is being
-    /// written.
+    /// Deletes all checkpoints but the newest `count`, and what interrupted writes have left. It must not run while a
+    /// checkpoint is being written.
     public static func removeOld(in directory: String, keeping count: Int) throws {
         let names = try FileSystem.names(in: directory)
         let leftovers = names.filter {
@@ -94,8 +101,8 @@ public struct LedgerCheckpoint: Sendable, Equatable {
 
     // MARK: Reading
 
-    /// The newest checkpoint of `directory` that is whole, and what is wrong with those that are newer; nil if there is
-    /// none. The caller decides whether the log reaches back far enough to go on with it.
+    /// Returns the newest intact checkpoint in `directory`, if there is one, and what is wrong with the newer ones. The
+    /// caller decides whether the log reaches back far enough to continue from it.
     package static func newest(
         in directory: String, clusterID: String, pace: Pace = .unlimited
     ) throws(FileError) -> (checkpoint: LedgerCheckpoint?, damaged: [FileError]) {
@@ -139,10 +146,11 @@ public struct LedgerCheckpoint: Sendable, Equatable {
         }
     }
 
-    /// The version, if it is not ours and the file is whole: every version ends with the digest.
+    /// Returns the file's version if it is unknown and the file is intact. That can be checked because every version
+    /// ends with the digest.
     private static func unknownVersion(_ bytes: [UInt8]) -> UInt32? {
-        guard bytes.count >= magic.count + 4 + SHA256Digest.byteCount, bytes.starts(with: magic) else { return nil }
-        let version = bytes[magic.count..<magic.count + 4].reversed().reduce(0) { $0 << 8 | UInt32($1) }
+        guard bytes.count >= clusterIDOffset + SHA256Digest.byteCount, bytes.starts(with: magic) else { return nil }
+        let version = bytes[versionOffset..<clusterIDOffset].reversed().reduce(0) { $0 << 8 | UInt32($1) }
         guard version != Self.version else { return nil }
         return bytes.withUnsafeBytes { bytes in
             let covered = UnsafeRawBufferPointer(rebasing: bytes[..<(bytes.count - SHA256Digest.byteCount)])
@@ -150,14 +158,15 @@ public struct LedgerCheckpoint: Sendable, Equatable {
         }
     }
 
+    /// Everything in the file before the state.
     private var front: [UInt8] {
-        var writer = ByteWriter(reservingCapacity: 128)
+        var writer = ByteWriter(reservingCapacity: Self.estimatedFrontBytes)
         writer.append(Self.magic)
         writer.put(Self.version, clusterID, index.rawValue, term.rawValue, membership.encode(), UInt64(state.count))
         return writer.bytes
     }
 
-    /// - Parameter file: the array that the bytes are of.
+    /// - Parameter file: the array that `bytes` points into.
     private static func decode(
         _ bytes: UnsafeRawBufferPointer, of file: [UInt8]
     ) throws(MalformedBytes) -> LedgerCheckpoint {
@@ -166,10 +175,12 @@ public struct LedgerCheckpoint: Sendable, Equatable {
             throw MalformedBytes(offset: 0, reason: "no checkpoint begins like this")
         }
         let version = try reader.read(UInt32.self)
-        guard version == Self.version else { throw MalformedBytes(offset: 8, reason: "version \(version) is unknown") }
+        guard version == Self.version else {
+            throw MalformedBytes(offset: versionOffset, reason: "version \(version) is unknown")
+        }
         let clusterID = try reader.readString()
-        guard 1...64 ~= clusterID.utf8.count else {
-            throw MalformedBytes(offset: 12, reason: "a cluster id of \(clusterID.utf8.count) bytes")
+        guard clusterIDByteCounts ~= clusterID.utf8.count else {
+            throw MalformedBytes(offset: clusterIDOffset, reason: "a cluster id of \(clusterID.utf8.count) bytes")
         }
         let index = LogIndex(try reader.read())
         let term = Term(try reader.read())

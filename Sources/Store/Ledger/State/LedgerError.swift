@@ -1,17 +1,18 @@
 public import Raft
 public import Security
 
-/// What the ledger cannot take, and where it met it. Nothing of the call that threw it remains in the state.
+/// Why the ledger can't apply a proposal or an entry. Nothing of the call that threw it remains in the state.
 public enum LedgerError: Error, Equatable, Sendable, CustomStringConvertible {
     /// A group holds a body that cannot be opened: its node has another key, or the record was changed on its way.
     case sealedBody(group: Int, id: TransactionID, cause: SecurityError)
-    /// A body opened, but what is in it is no transaction, or not that of the record around it.
+    /// A body was decrypted, but holds no transaction, or that of another record.
     case malformedBody(group: Int, id: TransactionID, reason: String)
-    /// An entry comes before what was folded already, or not right after it.
+    /// An entry does not directly follow the last one that was applied.
     case outOfOrder(index: LogIndex, applied: LogIndex)
-    /// An entry holds an id that an earlier entry has brought: nothing but a fault of a leader makes one.
+    /// An entry holds an id that an earlier entry has brought. Only a faulty leader makes such an entry.
     case repeatedID(index: LogIndex, id: TransactionID)
-    /// An entry holds a stretch of a stream that does not fit: likewise.
+    /// An entry holds a range of a stream that does not fit the stream's offsets. Only a faulty leader makes such an
+    /// entry.
     case streamOutOfPlace(index: LogIndex, partition: StreamPartition, StreamRefusal)
     /// An entry's time is less than that of the entry before.
     case timeWentBack(index: LogIndex)

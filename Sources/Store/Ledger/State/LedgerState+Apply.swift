@@ -4,14 +4,14 @@ public import Security
 
 /// How an entry changes the state.
 ///
-/// All nodes must come to the same bytes, so each kind of entry has one `apply`, which the leader and the followers both
-/// call. An `apply` can't fail and decides nothing. What can fail comes before it and changes nothing: a follower decrypts
-/// and checks the committed entry, and the leader decides what its new entry holds.
+/// All nodes must come to the same bytes, so each kind of entry has one `apply`, which the leader and the followers
+/// both call. An `apply` can't fail and decides nothing. What can fail comes before it and changes nothing: a follower
+/// decrypts and checks the committed entry, and the leader decides what its new entry holds.
 ///
-/// Only the decisions about payments can't come first, because each payment is judged by all before it. So the `apply` of
-/// payments asks its `Decisions` for them.
+/// Only the decisions about payments can't come first, because each depends on all payments before it. So the `apply`
+/// of payments asks its `Decisions` for them.
 extension LedgerState {
-    /// The entry at `index` changes nothing here: a no-op, or a `verify`.
+    /// Passes over an entry that changes nothing here: a no-op, or a `verify`.
     public mutating func advance(to index: LogIndex) {
         precondition(index == applied.next, "entry \(index) after \(applied)")
         applied = index

@@ -3,23 +3,25 @@ public import Detection
 import Raft
 public import Security
 
-/// Bytes that no state was encoded to, or one of another configuration.
+/// The bytes are no encoded state, or do not fit the state's records.
 public struct InvalidLedgerState: Error, Equatable, Sendable, CustomStringConvertible {
     public let reason: String
     public var description: String { "not a ledger state that can be used: \(reason)" }
 }
 
-/// The state has a head and records. The head begins with the summaries of the records, so it stands
-/// for the whole state. It has nothing that depends on the sizes of a node's caches.
+/// The encoding of the state, which consists of a head and the records.
+///
+/// The head begins with the summaries of the records, so its digest covers the whole state. It has nothing that depends
+/// on the sizes of a node's caches.
 extension LedgerState {
-    /// The head with all records, which must fit into memory. Equal states give equal bytes.
+    /// Encodes the head and all records, which must fit into memory. Equal states give equal bytes.
     package func encode() -> [UInt8] {
         var writer = ByteWriter()
         records.encode(into: &writer)
         return encodeHead() + writer.bytes
     }
 
-    /// Nothing may be pending.
+    /// Encodes the head alone. No proposal may be pending.
     package func encodeHead(pace: Pace = .unlimited) -> [UInt8] {
         precondition(pendingCount == 0, "a state with pending proposals belongs to no index")
         let summaries = (0..<RecordKey.shardCount).map { index in
@@ -31,21 +33,30 @@ extension LedgerState {
         ShardSummary.encode(summaries, into: &writer)
         writer.put(applied.rawValue, timeMicroseconds, control.transactionCount)
         writer.append([UInt8](repeating: 0, count: Self.retiredStampBytes))
-        writer.writeRetiredMaps(3)
+        writer.writeRetiredMaps(Self.retiredMapCount)
         profiles.encode(into: &writer)
         control.registry.encode(into: &writer)
         control.reports.encode(into: &writer)
         changes.encode(into: &writer)
         control.streams.encode(into: &writer)
         control.deliveries.encode(into: &writer)
+        // These are the `retiredTimeBytes`.
         writer.put(Int64.min, Int64.min)
         for part in ControlState.parts where part.since <= control.clusterVersion { part.encode(control, &writer) }
         for kind in answers { writer.put(kind) }
         return writer.bytes
     }
 
-    /// The format still has room for the retired maps of ids and keys.
+    // The format has room for three retired maps, of which the first two held ids and keys. Their content is in the
+    // records.
+
+    private static let retiredMapCount = 3
+    /// The size of the maps' stamps, which are written as zeros.
     private static let retiredStampBytes = 48
+    /// The size of an id or a key in the first two maps.
+    private static let retiredKeyBytes = 16
+    /// The size of two times that belonged to the map of ids.
+    private static let retiredTimeBytes = 16
 
     /// The first version whose checkpoints have a head. A cluster that is not founded yet writes that format too.
     static let firstVersionWithHead = ClusterVersion.v0_4
@@ -127,8 +138,8 @@ extension LedgerState {
         try decodePosition(from: &reader)
         // The maps of ids and keys have entries only in a state that must be converted.
         _ = try reader.take(Self.retiredStampBytes)
-        try reader.skipRetiredMap(keyBytes: 16, of: UInt64.self)
-        try reader.skipRetiredMap(keyBytes: 16, of: KnownKey.self)
+        try reader.skipRetiredMap(keyBytes: Self.retiredKeyBytes, of: UInt64.self)
+        try reader.skipRetiredMap(keyBytes: Self.retiredKeyBytes, of: KnownKey.self)
         try reader.readRetiredMaps(1)
         profiles = try Profiles(from: &reader)
         try decodeControl(parts: ControlState.parts.count { $0.since <= control.clusterVersion }, from: &reader)
@@ -142,7 +153,8 @@ extension LedgerState {
         applied = LogIndex(try reader.read())
         timeMicroseconds = try reader.read()
         control.transactionCount = try reader.read()
-        // These three only bridge the time until PostgreSQL has an entry.
+        // No checkpoint has these three maps, which only bridge the time until PostgreSQL has an entry. They begin
+        // empty, and count as having forgotten everything up to here.
         verdicts.stamps = EvictionStamps(forgottenThrough: applied)
         standings.stamps = verdicts.stamps
         outcomes.stamps = verdicts.stamps
@@ -155,8 +167,7 @@ extension LedgerState {
         changes = try SettledChanges(from: &reader)
         control.streams = try StreamOffsets(from: &reader)
         control.deliveries = try DeliveryState(from: &reader)
-        // Two times of the retired map of ids.
-        _ = try reader.take(16)
+        _ = try reader.take(Self.retiredTimeBytes)
         for part in ControlState.parts.prefix(parts) {
             do { try part.decode(&control, &reader) } catch { throw error as! MalformedBytes }
         }
@@ -193,17 +204,17 @@ extension KnownKey: ByteCodable {
 
 /// How much of the state is in memory.
 public struct LedgerConfiguration: Codable, Sendable, Equatable {
-    /// Transaction ids.
+    /// The number of transaction ids.
     public var transactionIDs: Int
-    /// Idempotency keys and references.
+    /// The number of Idempotency-Keys and references.
     public var idempotencyKeys: Int
-    /// Users with a profile. About 3.3 KB each.
+    /// The number of users' profiles, of about 3.3 KB each.
     public var users: Int
 
-    /// Merchants with a profile.
+    /// The number of merchants' profiles.
     public var merchants: Int
-    /// Payments whose newest label is known without a look at the database. The same number holds for outcomes and
-    /// for the states of alerts.
+    /// The number of payments whose newest label is known without a look-up in the database. The same number holds for
+    /// outcomes and for the states of alerts.
     public var labels: Int
 
     public init(

@@ -4,8 +4,9 @@ import Raft
 
 /// What the module `Conversion` needs of the state.
 ///
-/// The profiles, counters, index and budgets of an unsupported version can't be computed any more, but the rest of the control
-/// state can. So a state that is being converted applies any entry, and gets those parts from a replay at the end.
+/// The profiles, counters, index and budgets of an unsupported version can't be computed any more, but the rest of the
+/// control state can. So a state that is being converted applies any entry, and gets those parts from a replay at the
+/// end.
 extension LedgerState {
     package mutating func beginConversion(in storage: RecordStorage?) {
         isBeingConverted = true
@@ -26,7 +27,7 @@ extension LedgerState {
 }
 
 extension Command {
-    /// Whether a state of this version can't apply it with today's computations.
+    /// Whether a state of this version needs the conversion to apply the command.
     package func needsConversion(in version: ClusterVersion) -> Bool {
         if let change = change(as: VersionChange.self) { return change.isConversion || !change.version.isSupported }
         // A stored log may change settings before it founds the cluster. Everything else follows a payment.

@@ -19,7 +19,7 @@ public struct KnownKey: Sendable, Equatable {
     }
 }
 
-/// Ids and keys with their content, as a database or a part of an entry has them.
+/// Ids and keys with the fingerprints of their content, as a database or a part of an entry has them.
 public struct KnownDuplicates: Sendable, Equatable {
     /// Each known id and the fingerprint of its content.
     public var ids: [TransactionID: UInt64]
@@ -41,18 +41,18 @@ public struct KnownDuplicates: Sendable, Equatable {
 /// What a database knows of a payment that is to be labelled, or whose alert is reviewed.
 public struct KnownPayment: Sendable, Equatable {
     public let userKey: UInt64
-    /// The newest: see `Amendment`. Sealed, as in `LedgerRecord`.
+    /// The payment's newest body: see `Amendment`. It is sealed, as in `LedgerRecord`.
     public var body: [UInt8]
     package var fingerprint: UInt64 = 0
     public let judged: JudgedPayment
     package var predictions: [ModelPrediction] = []
-    /// Of its newest label.
+    /// The verdict of the payment's newest label.
     public internal(set) var verdict: Verdict?
     package var sources = LabelSources()
-    /// The state of its alert; nil: there is none.
+    /// The state of the payment's alert, if it has one.
     public internal(set) var alert: AlertStanding?
     public package(set) var ruling = Ruling.approve
-    /// The one that was reported after it was stored.
+    /// The outcome that was reported after the payment was stored.
     public package(set) var outcome: OutcomeReport?
 
     public init(
@@ -65,7 +65,7 @@ public struct KnownPayment: Sendable, Equatable {
         self.alert = alert
     }
 
-    /// As a database knows it.
+    /// Makes what a database would know of this record.
     package init(_ record: LedgerRecord, _ models: JudgingModels, verdict: Verdict? = nil, alert: AlertStanding? = nil)
     {
         let scores = record.scores
@@ -76,17 +76,19 @@ public struct KnownPayment: Sendable, Equatable {
         self.init(userKey: record.userKey, body: record.body, judged: judged, verdict: verdict, alert: alert)
         ruling = record.ruling
         fingerprint = record.fingerprint
-        let opinions = [(judged.model, scores.model?.probability), (judged.shadowModel, scores.shadow?.probability)]
-        for case (let model?, let probability?) in opinions {
+        if let model = judged.model, let probability = scores.model?.probability {
+            predictions.append(ModelPrediction(model: model, probability: probability, judged))
+        }
+        if let model = judged.shadowModel, let probability = scores.shadow?.probability {
             predictions.append(ModelPrediction(model: model, probability: probability, judged))
         }
     }
 }
 
-/// A database's answer about such payments.
+/// A database's answer to a look-up of payments.
 public struct KnownPayments: Sendable, Equatable {
     public var payments: [TransactionID: KnownPayment]
-    /// The time of the newest label of those that have one.
+    /// The time of the newest label of each payment that has one.
     public var labelledAtMicroseconds: [TransactionID: Int64] = [:]
     /// The database had applied the log through here when it answered.
     public var through: LogIndex
@@ -100,9 +102,11 @@ public struct KnownPayments: Sendable, Equatable {
 }
 
 extension LedgerState {
-    /// Whether a database's answer has all that must be known of these payments, and of their alerts, to label them. If
-    /// not, it lags behind what the memories have forgotten, or has not applied a payment that was taken: ask again
-    /// later.
+    /// Whether a database's answer, together with memory, has all that is needed to label these payments and review
+    /// their alerts.
+    ///
+    /// The database must have applied every entry that the maps of recent labels, alerts and outcomes may have evicted,
+    /// and must have each payment that the index has. If it lags behind that, the caller asks again later.
     public func isCovered(by known: KnownPayments, payments: some Sequence<TransactionID>) -> Bool {
         guard let labelsForgotten = verdicts.stamps.evicted.index, labelsForgotten <= known.through,
             let reviewsForgotten = standings.stamps.evicted.index, reviewsForgotten <= known.through,

@@ -1,28 +1,29 @@
 import Detection
 public import Raft
 
-/// A proposal that is neither confirmed nor undone, with what must learn the index of its entry.
+/// A proposal that is neither confirmed nor undone. It lists what needs the index of its entry once that is committed.
 struct PendingProposal {
     let ordinal: UInt64
     /// The registry's revision, if the proposal has changed it.
     let revision: UInt64?
+    /// The requests whose answers the entry carries.
     var requests: [(kind: Answers.Kind, number: UInt128)] = []
 }
 
 /// How a leader runs ahead of the log.
 ///
-/// The next payment must meet the state as the one before leaves it, and can't wait for that one's commit. So the leader
-/// applies an entry before the log has it. `propose`, `proposeLabels` and the like first decide what the entry holds. If
-/// anything is new, they make a savepoint and apply the entry, which is then pending.
+/// The next payment must meet the state as the one before leaves it, and can't wait for that one's commit. So the
+/// leader applies an entry before the log has it. `propose`, `proposeLabels` and the like first decide what the entry
+/// holds. If anything is new, they make a savepoint and apply the entry, which is then pending.
 ///
-/// The leader calls `confirm` when the entry is committed. When it stops leading, it calls `undo` for all that is pending,
-/// newest first. Before its first proposal it must have applied all entries through the no-op of its own term. Otherwise
-/// it could propose again what its predecessor's last entries hold.
+/// The leader calls `confirm` when the entry is committed. When it stops leading, it calls `undo` for all that is
+/// pending, newest first. Before its first proposal it must have applied all entries through the no-op of its own term.
+/// Otherwise it could propose again what its predecessor's last entries hold.
 extension LedgerState {
-    /// The proposals that are neither confirmed nor undone.
+    /// The number of proposals that are neither confirmed nor undone.
     public var pendingCount: Int { pending.count }
 
-    /// Runs `apply` after a savepoint, as the next proposal.
+    /// Makes a savepoint, and runs `apply` as the next pending proposal.
     mutating func applyAhead(at time: Int64, _ apply: (inout LedgerState, EntryMark) -> Void) -> LedgerUndo {
         let undo = LedgerUndo(
             ordinal: nextOrdinal, timeMicroseconds: timeMicroseconds, control: control,
@@ -36,7 +37,7 @@ extension LedgerState {
         return undo
     }
 
-    /// The oldest pending proposal is committed at `index`, which must follow `applied`.
+    /// Confirms that the oldest pending proposal is committed at `index`, which must follow `applied`.
     public mutating func confirm(at index: LogIndex) {
         precondition(pendingCount > 0, "nothing is pending")
         precondition(index == applied.next, "entry \(index) confirmed after \(applied)")
@@ -50,7 +51,7 @@ extension LedgerState {
         applied = index
     }
 
-    /// Takes back the newest pending proposal, exactly.
+    /// Restores exactly the state before the newest pending proposal.
     public mutating func undo(_ undo: LedgerUndo) {
         precondition(pendingCount > 0 && undo.ordinal == nextOrdinal - 1, "an undo out of order")
         pending.removeLast()

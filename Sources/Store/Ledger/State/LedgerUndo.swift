@@ -8,14 +8,15 @@ public struct LedgerUndo: Sendable {
     let timeMicroseconds: Int64
     package let control: ControlState
     let profiles: Profiles.Savepoint
-    /// For the `BodyHandover`, once the entry is committed.
+    /// The decrypted bodies, which go to the `BodyHandover` once the entry is committed.
     package var opened: OpenedBodies?
+    /// For each answer that the proposal has added, the answers that made room for it.
     var answers: [(kind: Answers.Kind, removed: [Answers.Kept])] = []
 }
 
 /// The result of a leader's `propose`, `proposeLabels` and the like.
 public struct Taken<Outcome: Sendable>: Sendable {
-    /// To be proposed; nil if nothing was new, and then the state is as before.
+    /// The command to append to the log. It is nil if nothing was new, and the state is then as before.
     public let command: Command?
     /// The answer. It may be given only when the command is committed, and every entry before it.
     public let outcome: Outcome
@@ -28,7 +29,7 @@ public struct Taken<Outcome: Sendable>: Sendable {
         self.undo = undo
     }
 
-    /// Nothing was new.
+    /// Makes the result for a request that has brought nothing new.
     package init(_ outcome: Outcome) { self.init(nil, outcome, nil) }
 
     package func map<Other>(_ transform: (Outcome) -> Other) -> Taken<Other> {

@@ -1,15 +1,19 @@
 internal import Basics
 internal import Detection
 
-/// What memory knows of a payment's label, outcome or alert, for the time between a look-up in the database and its use.
+/// What memory knows of a payment's label, outcome or alert.
 ///
-/// It counts only until the next deletion, which may have removed the payment. A look-up counts only if it began after
-/// that deletion, so the database then knows better. No checkpoint has it: a look-up waits for the entries that the
-/// node's state began with.
+/// The leader looks payments up in PostgreSQL, which lags behind the state. So the state keeps the recent changes in
+/// bounded maps, and `completing` lays them over the database's answer. `isCovered` checks that there is no gap between
+/// the two.
+///
+/// A value counts only until the next deletion, which may have removed the payment. A look-up counts only if it began
+/// after that deletion, so the database then knows better. No checkpoint has these values: a look-up waits for the
+/// entries that the node's state began with.
 struct Recent<Value: Sendable>: Sendable {
     let value: Value
 
-    /// `PrivacyState.deletions` when it was written.
+    /// `PrivacyState.deletions` when the value was written.
     var deletions: UInt64 = 0
     var labelledAtMicroseconds: Int64?
     /// For an outcome, the length of the payment's newest body.
@@ -17,9 +21,9 @@ struct Recent<Value: Sendable>: Sendable {
 }
 
 struct RecentLabel: Sendable {
-    /// Nil: it was taken back.
+    /// It is nil if the label was withdrawn.
     let verdict: Verdict?
-    /// As far as memory has seen them.
+    /// The sources of the labels that memory has seen. The database may know earlier ones.
     var sources = LabelSources()
 }
 
@@ -30,31 +34,38 @@ struct LatestLabel {
 }
 
 extension KnownPayments {
-    mutating func note(_ label: LedgerLabel) {
+    /// A stored label that is dated further ahead than this has a mistaken time. It is twice the lead that a new label
+    /// may have.
+    private static var maximumLabelLeadMicroseconds: Int64 { 2 * PaymentEvent.maximumLeadMicroseconds }
+
+    /// Makes the label the newest one of its payment.
+    mutating func record(_ label: LedgerLabel) {
         payments[label.id]?.verdict = label.verdict
         payments[label.id]?.sources.note(label.verdict, source: label.source, at: label.labelledAtMicroseconds)
         labelledAtMicroseconds[label.id] = label.labelledAtMicroseconds
     }
 
-    /// The answer must be completed by memory. `time` is that of the entry that is being made.
+    /// Returns the label that counts for a payment. `self` must come from `LedgerState.completing`, and `time` is that
+    /// of the entry that is being made.
     func latestLabel(of id: TransactionID, at time: Int64) -> LatestLabel? {
         guard let verdict = payments[id]?.verdict else { return nil }
         let labelled = labelledAtMicroseconds[id] ?? .min
         // Stored labels may have any time. A mistyped year must not keep a label from being corrected.
-        let isPossible = distrustsClock || labelled <= time + 2 * PaymentEvent.maximumLeadMicroseconds
+        let isPossible = distrustsClock || labelled <= time + Self.maximumLabelLeadMicroseconds
         return LatestLabel(verdict: verdict, labelledAtMicroseconds: isPossible ? labelled : .min)
     }
 
-    /// With the labels of an entry that was proposed.
+    /// Returns the answer with the labels of a proposed entry added.
     public func after(_ command: Command?) -> KnownPayments {
         var known = self
-        for case let label? in (command?.reports ?? []).map(\.label) { known.note(label) }
+        for case let label? in (command?.reports ?? []).map(\.label) { known.record(label) }
         return known
     }
 }
 
 extension LedgerState {
-    /// The database's answer with all that memory knows better. The leader decides by this.
+    /// Returns the database's answer, updated with the recent labels, outcomes and reviews in memory. The leader
+    /// decides by the result.
     public func completing(_ answer: KnownPayments) -> KnownPayments {
         var known = answer
         for id in answer.payments.keys {
@@ -69,17 +80,18 @@ extension LedgerState {
         return known
     }
 
-    /// Whether one of these payments has got an `Amendment` since the database answered, so that it must be asked again.
-    /// Memory holds no bodies, because erasures and new keys would have to find them there.
+    /// Whether one of these payments has got an `Amendment` since the database answered, so that it must be asked
+    /// again. Memory holds no bodies, because erasures and new keys would have to find them there.
     public func hasAmended(_ answer: KnownPayments) -> Bool {
         answer.payments.contains { id, payment in payment.body.count < current(outcomes[id])?.bodyBytes ?? 0 }
     }
 
-    /// Nil if the payment is unknown or no alert.
+    /// Returns the state of the payment's alert, or nil if the payment is unknown or has no alert.
     func standing(of id: TransactionID, _ known: KnownPayments) -> AlertStanding? {
         known.payments[id]?.alert.map { current(standings[id])?.value ?? $0 }
     }
 
+    /// Returns nil if a deletion has come since the value was written.
     private func current<Value>(_ recent: Recent<Value>?) -> Recent<Value>? {
         recent?.deletions == control.privacy.deletions ? recent : nil
     }

@@ -4,8 +4,11 @@ import Raft
 
 /// A bounded map that also knows through which entry of the log it may have forgotten what it held.
 ///
-/// A leader inserts before it knows the index of its entry. So a
-/// generation is stamped with a proposal's ordinal first, which the index replaces when it becomes known.
+/// The map has two generations, and drops the old one when the young one is full. Each generation has a stamp, which
+/// names the last entry that wrote to it. Whatever an entry after the stamp `evicted` wrote is still in the map.
+///
+/// A leader writes before it knows the index of its entry. So a generation is first stamped with the proposal's
+/// ordinal, which the index replaces when the entry is committed.
 struct StampedMap<Key: MapKey, Value: Sendable>: Sendable {
     private(set) var map: GenerationalMap<Key, Value>
     var stamps = EvictionStamps()
@@ -24,13 +27,13 @@ struct StampedMap<Key: MapKey, Value: Sendable>: Sendable {
         if case .pending(let ordinal) = entry { undoLog.append((ordinal, change)) }
     }
 
-    /// The oldest pending proposal has got its index.
+    /// Records that the oldest pending proposal is committed at `index`.
     mutating func settle(_ ordinal: UInt64, at index: LogIndex) {
         undoLog.removeAll { $0.ordinal == ordinal }
         stamps.settle(ordinal, at: index)
     }
 
-    /// Takes back the writes of the newest pending proposal.
+    /// Undoes the writes of the newest pending proposal.
     mutating func undo(_ ordinal: UInt64) {
         while undoLog.last?.ordinal == ordinal { map.undo(undoLog.removeLast().change) }
         stamps.undo(ordinal)
@@ -41,7 +44,7 @@ extension TransactionID: MapKey {
     public var bits: UInt128 { rawValue }
 }
 
-/// Which entry touched a map: known by its index, or proposed and not committed yet.
+/// Identifies the entry that writes to a map: by its index if it is committed, or else by its proposal.
 enum EntryMark: Equatable {
     case settled(LogIndex)
     /// The ordinal counts a leader's proposals; it means nothing to other nodes.
@@ -56,7 +59,8 @@ struct InsertionStamp: Equatable {
 
     init(settled: LogIndex = .zero) { self.settled = settled }
 
-    /// Nil while the last one is pending: its index is not known, but higher than every known one.
+    /// The index of the last entry. It is nil while that entry is pending: its index is then unknown, but higher than
+    /// every known one.
     var index: LogIndex? { pending.isEmpty ? settled : nil }
 
     mutating func mark(_ entry: EntryMark) {
@@ -81,7 +85,7 @@ struct InsertionStamp: Equatable {
 struct EvictionStamps: Equatable {
     private(set) var young = InsertionStamp()
     private(set) var old = InsertionStamp()
-    /// Of the generation dropped last.
+    /// The stamp of the generation that was dropped last.
     private(set) var evicted = InsertionStamp()
     /// What `evicted` was before each rotation by a pending entry.
     private var displaced: [Displaced] = []
@@ -91,13 +95,11 @@ struct EvictionStamps: Equatable {
         var evicted: InsertionStamp
     }
 
-    /// `entry` wrote to the young generation; with `rotating`, it had the old one dropped first.
+    /// Records that `entry` has written to the young generation. With `rotating`, that write dropped the old one first.
     mutating func mark(_ entry: EntryMark, rotating: Bool) {
         if rotating {
             if case .pending(let ordinal) = entry {
-                displaced.append(
-                    Displaced(
-                        ordinal: ordinal, evicted: evicted))
+                displaced.append(Displaced(ordinal: ordinal, evicted: evicted))
             }
             evicted = old
             old = young
@@ -106,7 +108,7 @@ struct EvictionStamps: Equatable {
         young.mark(entry)
     }
 
-    /// The oldest pending entry has got its index.
+    /// Records that the oldest pending entry is committed at `index`.
     mutating func settle(_ ordinal: UInt64, at index: LogIndex) {
         young.settle(ordinal, at: index)
         old.settle(ordinal, at: index)
@@ -115,7 +117,7 @@ struct EvictionStamps: Equatable {
         for position in displaced.indices { displaced[position].evicted.settle(ordinal, at: index) }
     }
 
-    /// The newest pending entry is taken back.
+    /// Undoes the rotations and the stamp of the newest pending entry.
     mutating func undo(_ ordinal: UInt64) {
         while let last = displaced.last, last.ordinal == ordinal {
             displaced.removeLast()
@@ -128,11 +130,10 @@ struct EvictionStamps: Equatable {
 
     init() {}
 
-    /// For an empty map that knows nothing of the entries up to here.
+    /// Makes the stamps of an empty map that knows nothing of the entries up to `index`.
     init(forgottenThrough index: LogIndex) {
         young = InsertionStamp(settled: index)
         old = young
         evicted = young
     }
-
 }

@@ -7,9 +7,14 @@ import DiskStore
 /// Each state gets a store of its own in `directory`, which ends with it. A checkpoint's folder has hard links to the
 /// store's files, and a state that begins at a checkpoint links them back. So neither copies anything.
 public struct StateStorage: Sendable {
+    /// A secondary state may use a sixth of `cacheBytes`.
+    private static let secondaryDivisor = 6
+    /// A quarter of `cacheBytes` is left to the page cache.
+    private static let pageCacheDivisor = 4
+
     public let directory: String
     public let configuration: LedgerConfiguration
-    /// For records in memory and the store's files in the page cache together.
+    /// The limit for the records in memory and the store's files in the page cache together.
     public var cacheBytes: Int
     /// See `RecordStorage`.
     public var onFailure: @Sendable (any Error) -> Void = { _ in }
@@ -20,13 +25,12 @@ public struct StateStorage: Sendable {
         self.cacheBytes = cacheBytes
     }
 
-    /// For a state beside the node's own, such as a backtest's. Its failures don't end the node.
+    /// The storage for a state beside the node's own, such as a backtest's. Its failures don't end the node.
     public var secondary: StateStorage {
-        StateStorage(directory: directory, configuration: configuration, cacheBytes: cacheBytes / 6)
+        StateStorage(directory: directory, configuration: configuration, cacheBytes: cacheBytes / Self.secondaryDivisor)
     }
 
-    /// This part of `cacheBytes` is left to the page cache.
-    private var pageCacheBytes: Int { cacheBytes / 4 }
+    private var pageCacheBytes: Int { cacheBytes / Self.pageCacheDivisor }
 
     package func makeRecordStorage(share: BackgroundShare = .unlimited) -> RecordStorage {
         let size = CacheSize(
@@ -47,7 +51,8 @@ public struct StateStorage: Sendable {
         LedgerState(configuration: configuration, version: .initial, in: makeRecordStorage())
     }
 
-    /// A working copy of the records that were saved in this folder. None if there is no such folder.
+    /// Returns a working copy of the records that were saved in this folder, or empty records if there is no such
+    /// folder.
     public func records(savedIn folder: String) throws -> Records {
         guard FileSystem.exists(folder) else { return Records(in: makeRecordStorage()) }
         let store = try DiskStore.open(folder, in: directory)
