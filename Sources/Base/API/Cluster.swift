@@ -65,24 +65,6 @@ public struct UpgradeReceipt: Codable, Equatable, Sendable {
     }
 }
 
-/// A snapshot on a node's disk.
-public struct SnapshotReceipt: Codable, Equatable, Sendable {
-    /// `index` belongs to the profiles in the snapshot, from which the log continues; `appliedIndex` to its tables,
-    /// which may be newer.
-    public var index, appliedIndex: UInt64
-    public var bytes: Int
-    public var path: String
-    public var seconds: Double
-
-    public init(index: UInt64, appliedIndex: UInt64, bytes: Int, path: String, seconds: Double) {
-        self.index = index
-        self.appliedIndex = appliedIndex
-        self.bytes = bytes
-        self.path = path
-        self.seconds = seconds
-    }
-}
-
 public struct MaintenanceReceipt: Codable, Equatable, Sendable {
     public var maintenance: Bool
     /// The leader after the change; nil if none is known.

@@ -13,7 +13,6 @@ public enum ConflictCode: String, CaseIterable, Sendable {
     case transferUnderWay = "transfer-under-way"
     case transferFailed = "transfer-failed"
     case inMaintenance = "in-maintenance"
-    case snapshotUnderWay = "snapshot-under-way"
     case upgradeUnderWay = "upgrade-under-way"
     case upgradeNotFinished = "upgrade-not-finished"
     case rulesChanged = "rules-changed"
@@ -79,7 +78,6 @@ public enum ConflictCode: String, CaseIterable, Sendable {
                 "see in GET /cluster that the member votes, is reachable and has no lag, then repeat"
             )
         case .inMaintenance: ("The member is in maintenance", "end its maintenance first, or name another member")
-        case .snapshotUnderWay: ("A snapshot is being written", "wait for it to end, then repeat")
         case .upgradeUnderWay:
             ("Not every member runs the new version", "upgrade the members that are named, then repeat")
         case .upgradeNotFinished:

@@ -3946,34 +3946,6 @@ paths:
         "422": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/RetryLater" }
         "503": { $ref: "#/components/responses/RetryLater" }
-  /cluster/snapshot:
-    post:
-      tags: [cluster]
-      operationId: takeSnapshot
-      summary: Writes a snapshot of the ledger to the disk of this node. Role operator.
-      parameters:
-        - $ref: "#/components/parameters/IdempotencyKey"
-      responses:
-        "200":
-          description: Written.
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [index, applied_index, bytes, path, seconds]
-                properties:
-                  index: { type: integer, description: The log goes on after it. }
-                  applied_index: { type: integer, description: That of the tables in it. }
-                  bytes: { type: integer }
-                  path: { type: string }
-                  seconds: { type: number }
-        "401": { $ref: "#/components/responses/Unauthorized" }
-        "403": { $ref: "#/components/responses/Problem" }
-        "404": { $ref: "#/components/responses/Problem" }
-        "409": { $ref: "#/components/responses/Conflict" }
-        "422": { $ref: "#/components/responses/Problem" }
-        "429": { $ref: "#/components/responses/RetryLater" }
-        "503": { $ref: "#/components/responses/RetryLater" }
   /cluster/backup:
     get:
       tags: [cluster]
@@ -4585,7 +4557,7 @@ components:
         The cluster's present state does not allow it; the detail says what to do. The types are urn:redoubt:problem:
         and one of change-under-way, not-caught-up, node-not-waiting, member-unknown, member-alive, already-member,
         last-voter, quorum-at-risk, too-many-members, transfer-under-way, transfer-failed, in-maintenance,
-        upgrade-under-way, upgrade-not-finished and snapshot-under-way; of rules, lists and models rules-changed,
+        upgrade-under-way and upgrade-not-finished; of rules, lists and models rules-changed,
         model-changed, model-in-use, too-many-models, too-many-lists, list-kind-differs, suggestions-under-way, no-earlier-model and
         backtest-under-way; of imports undo-under-way; of streams too-many-streams; of alerts alert-changed; of webhooks too-many-webhooks; of four
         eyes approval-closed, approval-stale, second-person-needed, not-your-request and too-many-approvals; of tokens

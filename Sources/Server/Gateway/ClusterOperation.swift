@@ -1,6 +1,6 @@
 public import API
 
-/// An operator's change of the cluster. Any node accepts it; snapshot, maintenance and repair apply to the node that is asked.
+/// An operator's change of the cluster. Any node accepts it; maintenance and repair apply to the node that is asked.
 public enum ClusterOperation: Codable, Sendable, Equatable, CustomStringConvertible {
     /// Admits a node as a learner, which may vote once it has caught up.
     case add(MemberAddition)
@@ -13,7 +13,6 @@ public enum ClusterOperation: Codable, Sendable, Equatable, CustomStringConverti
     case transfer(to: UInt64?)
     /// Every member runs the new version: its formats are to be used.
     case finishUpgrade(author: String)
-    case snapshot
     /// In maintenance a node votes and replicates but does not lead.
     case maintenance(Bool)
     /// Replaces the rows that differ from those of the majority, or of this member.
@@ -27,7 +26,6 @@ public enum ClusterOperation: Codable, Sendable, Equatable, CustomStringConverti
         case .replace(let number, let member): "replace node \(number) by \(Self.words(member))"
         case .transfer(let number): "transfer the leadership" + (number.map { " to node \($0)" } ?? "")
         case .finishUpgrade: "finish the upgrade"
-        case .snapshot: "take a snapshot"
         case .maintenance(let isOn): "maintenance \(isOn ? "on" : "off")"
         case .repair(let number): "repair the tables" + (number.map { " from node \($0)" } ?? "")
         }
@@ -42,7 +40,6 @@ public enum ClusterReceipt: Sendable, Equatable {
     case membership(MembershipReceipt)
     case transfer(TransferReceipt)
     case upgrade(UpgradeReceipt)
-    case snapshot(SnapshotReceipt)
     case maintenance(MaintenanceReceipt)
     case repair(RepairStatus)
 }

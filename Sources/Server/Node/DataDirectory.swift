@@ -11,8 +11,6 @@ package struct DataDirectory: Sendable {
     var checkpoints: String { Self.checkpoints(in: path) }
     /// Snapshots that are being sent to or received from other nodes.
     var snapshots: String { path + "/snapshots" }
-    /// Snapshots that operators requested.
-    var keptSnapshots: String { path + "/snapshots/kept" }
     var identity: String { path + "/identity" }
     /// The known lives of all nodes.
     var register: String { path + "/register" }
@@ -47,7 +45,7 @@ package struct DataDirectory: Sendable {
     /// Creates missing directories, accessible only to the owner.
     package init(_ path: String) throws {
         self.path = path
-        for directory in [path, log, Self.state(in: path), checkpoints, snapshots, keptSnapshots] {
+        for directory in [path, log, Self.state(in: path), checkpoints, snapshots] {
             try Self.make(directory)
         }
     }
@@ -176,28 +174,19 @@ package struct DataDirectory: Sendable {
         remove(in: snapshots) { $0.hasPrefix("ledger-") }
         // No erasure reaches the rows that a test or an abandoned restore has left.
         for kind in ["test", "restored"] { PieceFolder(ofSnapshot: "\(snapshots)/ledger-\(kind).snapshot").remove() }
-        remove(in: keptSnapshots) { $0.hasSuffix(FileWriter.temporarySuffix) }
-    }
-
-    func removeKeptSnapshots(but count: Int) {
-        let names = (try? FileSystem.names(in: keptSnapshots)) ?? []
-        let old = Set(names.filter { $0.hasSuffix(".snapshot") }.sorted().dropLast(count))
-        remove(in: keptSnapshots, where: old.contains)
+        // `redoubt cluster snapshot` of version 0.5 has left customers' data in this folder, and no erasure reaches it.
+        remove(in: snapshots) { $0 == "kept" }
     }
 
     // MARK: Purges
 
-    /// Removes the copies of old content that nothing reads again: operators' snapshots from before an entry, damaged
-    /// checkpoints, and the files of former lives.
-    func purge(through index: LogIndex) throws {
-        let first = LedgerSnapshot.fileName(index: index.next, id: 0)
-        for (directory, isOld) in [
-            (keptSnapshots, { $0.hasSuffix(".snapshot") && $0 < first }), (checkpoints, { $0.hasSuffix(".damaged") }),
-            (path, { $0.hasPrefix("former-") }),
-        ] as [(String, (String) -> Bool)] {
-            for name in try FileSystem.names(in: directory) where isOld(name) {
-                try FileManager.default.removeItem(atPath: "\(directory)/\(name)")
-            }
+    /// Removes the copies of old content that nothing reads again: damaged checkpoints, and the files of former lives.
+    func purge() throws {
+        for name in try FileSystem.names(in: checkpoints) where name.hasSuffix(".damaged") {
+            try FileManager.default.removeItem(atPath: "\(checkpoints)/\(name)")
+        }
+        for name in try FileSystem.names(in: path) where name.hasPrefix("former-") {
+            try FileManager.default.removeItem(atPath: "\(path)/\(name)")
         }
     }
 

@@ -98,13 +98,6 @@ struct AdministrationCommandTests {
         #expect(fault("cluster transfer --to 0")?.contains("1 to 65535") == true)
     }
 
-    @Test("snapshot may name a node")
-    func snapshot() throws {
-        #expect(try parse(ClusterSnapshotCommand.self, "cluster snapshot --node 2").node == 2)
-        #expect(AdministrationRequest.snapshot.body == nil)
-        #expect(fault("cluster snapshot --node 0")?.contains("1 to 65535") == true)
-    }
-
     @Test("history has a limit")
     func history() throws {
         #expect(try parse(ClusterHistoryCommand.self, "cluster history").limit == 20)

@@ -49,13 +49,6 @@ struct AdministrationOutputTests {
         #expect(same.text == "Node 2 leads already, in term 9.")
     }
 
-    @Test("A snapshot tells where it is and how far it reaches")
-    func snapshot() {
-        let receipt = SnapshotReceipt(
-            index: 90, appliedIndex: 95, bytes: 12_340_000, path: "/data/snapshot-90", seconds: 1.26)
-        #expect(receipt.text == "/data/snapshot-90: 12.3 MB up to entry 90, tables up to 95, in 1.3 s.")
-    }
-
     @Test("Maintenance tells who leads")
     func maintenance() {
         #expect(

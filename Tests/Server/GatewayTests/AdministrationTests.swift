@@ -98,18 +98,6 @@ struct AdministrationTests {
         }
     }
 
-    @Test("A snapshot is taken")
-    func snapshot() async throws {
-        try await TestGateway.run { gateway in
-            let response = try await gateway.request("POST", "/cluster/snapshot")
-            #expect(response.status == 200)
-            #expect(
-                response.text
-                    == #"{"applied_index":95,"bytes":4096,"index":90,"path":"/data/snapshots/90","seconds":0.5}"#)
-            #expect(operations(gateway) == [.snapshot])
-        }
-    }
-
     @Test("The history has a hundred events unless the query sets a limit")
     func history() async throws {
         try await TestGateway.run { gateway in
@@ -224,7 +212,7 @@ struct AdministrationTests {
     static let requests = [
         ("POST", "/cluster/members", node4JSON), ("DELETE", "/cluster/members/4", ""),
         ("POST", "/cluster/replace", #"{"number":3,"by":\#(node4JSON)}"#), ("POST", "/cluster/leader", ""),
-        ("POST", "/cluster/upgrade/finish", ""), ("POST", "/cluster/snapshot", ""), ("GET", "/cluster/history", ""),
+        ("POST", "/cluster/upgrade/finish", ""), ("GET", "/cluster/history", ""),
         ("PUT", "/cluster/maintenance", #"{"enabled":true}"#),
     ]
 }

@@ -178,9 +178,6 @@ final class MemoryBackend: GatewayBackend {
                 MembershipReceipt(index: 12, voters: [1, 2, 3], learners: [4], isFinal: state.isMembershipFinal))
         case .transfer(let number): .transfer(TransferReceipt(from: 1, to: number ?? 2, term: 8, pauseMs: 3.25))
         case .finishUpgrade: .upgrade(UpgradeReceipt(from: "0.1", to: "0.2", index: 7))
-        case .snapshot:
-            .snapshot(
-                SnapshotReceipt(index: 90, appliedIndex: 95, bytes: 4096, path: "/data/snapshots/90", seconds: 0.5))
         case .maintenance(let isOn): .maintenance(MaintenanceReceipt(maintenance: isOn, leader: nil))
         case .repair: .repair(RepairStatus())
         }

@@ -72,7 +72,7 @@ struct RoleTests {
         "GET /pipeline/dead-letters",
         "POST /cluster/verify", "GET /cluster/digest/{index}", "GET /cluster/history", "POST /cluster/members",
         "DELETE /cluster/members/{id}", "POST /cluster/replace", "POST /cluster/leader",
-        "POST /cluster/upgrade/finish", "POST /cluster/snapshot", "PUT /cluster/maintenance", "POST /cluster/repair",
+        "POST /cluster/upgrade/finish", "PUT /cluster/maintenance", "POST /cluster/repair",
         "POST /cluster/backup", "POST /cluster/resume", "GET /cluster/report",
     ]
 

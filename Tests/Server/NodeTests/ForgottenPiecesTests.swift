@@ -7,11 +7,11 @@ import Testing
         let (files, path) = (FileManager.default, NSTemporaryDirectory() + "redoubt-pieces-\(UUID().uuidString)")
         defer { try? files.removeItem(atPath: path) }
         let directory = try DataDirectory(path)
-        for name in ["pieces", "ledger-test.snapshot.pieces", "ledger-restored.snapshot.pieces"] {
+        for name in ["pieces", "kept", "ledger-test.snapshot.pieces", "ledger-restored.snapshot.pieces"] {
             try files.createDirectory(atPath: "\(path)/snapshots/\(name)", withIntermediateDirectories: false)
             try Data().write(to: URL(fileURLWithPath: "\(path)/snapshots/\(name)/rows"))
         }
         directory.removeForgottenSnapshots()
-        #expect(try files.contentsOfDirectory(atPath: path + "/snapshots").sorted() == ["kept", "pieces"])
+        #expect(try files.contentsOfDirectory(atPath: path + "/snapshots").sorted() == ["pieces"])
     }
 }

@@ -78,22 +78,22 @@ import struct Security.SealingKey
         let giver = try SoloNode(log: Self.entries)
         defer { giver.stop() }
         await #expect(throws: NothingToSnapshot.self) {
-            try await giver.transfer.sender.makeSnapshot(in: giver.directory)
+            try await giver.transfer.sender.lendSnapshot()
         }
         try await giver.commit(through: LogIndex(4))
-        let first = try await giver.transfer.sender.makeSnapshot(in: giver.directory)
-        #expect(first.file.outline.index == LogIndex(4) && first.appliedIndex == LogIndex(4))
+        let first = try await LentSnapshot(of: giver)
+        #expect(first.file.outline.index == LogIndex(4) && first.content.appliedIndex == LogIndex(4))
         #expect(first.file.outline.term == Term(1) && first.file.outline.membership == Self.grown)
         #expect(giver.checkpoints.coveredIndex == .zero)
         try await giver.commit(through: LogIndex(6))
         // The checkpoint that is there serves again; the tables are ahead of it.
-        let (file, appliedIndex) = try await giver.transfer.sender.makeSnapshot(in: giver.directory)
-        #expect(file.outline.index == LogIndex(4) && appliedIndex == LogIndex(6))
+        let snapshot = try await LentSnapshot(of: giver)
+        #expect(snapshot.file.outline.index == LogIndex(4) && snapshot.content.appliedIndex == LogIndex(6))
 
         let taker = try SoloNode(number: 2, log: Self.entries)
         defer { taker.stop() }
         for _ in 0..<2 {
-            try await taker.transfer.receiver.install(file.outline, path: file.path)
+            try await snapshot.install(at: taker)
             #expect(taker.coordinator.foldedIndex == LogIndex(4) && taker.store.appliedIndex == LogIndex(6))
             #expect(taker.checkpoints.coveredIndex == LogIndex(4))
         }
@@ -107,7 +107,7 @@ import struct Security.SealingKey
         await #expect(throws: BackendError.self) { try await taker.coordinator.digest(at: LogIndex(5)) }
         // Long done: nothing falls back.
         try await eventually("the flush") { taker.store.flushedIndex >= LogIndex(6) }
-        try await taker.transfer.receiver.install(file.outline, path: file.path)
+        try await snapshot.install(at: taker)
         #expect(taker.store.appliedIndex == LogIndex(8))
     }
 
@@ -122,9 +122,12 @@ import struct Security.SealingKey
     @Test func `is installed to the end after a crash`() async throws {
         let giver = try await giver(at: 4)
         defer { giver.stop() }
-        _ = try await giver.transfer.sender.makeSnapshot(in: giver.directory)
+        try await giver.coordinator.writeCheckpoint()
         try await giver.commit(through: LogIndex(6))
-        let file = try await giver.transfer.sender.makeSnapshot(in: giver.directory).file
+        let snapshot = try await LentSnapshot(of: giver)
+        let file = snapshot.file
+        let pieces = try #require(snapshot.content.pieces)
+        try PieceFolder(ofSnapshot: file.path).gather(pieces, progress: { _ in }, fetch: { try snapshot.request($0)() })
 
         let directory = giver.directory + "/taker"
         let checkpoints = directory + "/checkpoints"

@@ -7,6 +7,7 @@ import Raft
 import RaftLog
 import Replica
 import StateTransfer
+import TestSupport
 import Testing
 
 @Suite(.serialized, .timeLimit(.minutes(5))) struct `A snapshot with records` {
@@ -33,22 +34,25 @@ import Testing
         try await giver.commit(through: LogIndex(25))
         let expected = try await giver.coordinator.sequencer.committedFold().state.encode()
         #expect(expected.count > 1 << 20)
-        let file = try await giver.transfer.sender.makeSnapshot(in: giver.directory).file
+        try await installAndResume(try await LentSnapshot(of: giver), expecting: expected)
+        try await eventually("the end of the giver's working copies") {
+            try FileManager.default.contentsOfDirectory(atPath: giver.directory + "/state").count == 1
+        }
+    }
 
+    private func installAndResume(_ snapshot: LentSnapshot, expecting expected: [UInt8]) async throws {
         let taker = try SoloNode(number: 2, log: Self.entries, capacities: LedgerConfiguration(users: 10))
         defer { taker.stop() }
         let checkpoints = taker.checkpoints.directory
         let abandoned = LedgerCheckpoint.recordFolder(index: LogIndex(99), in: checkpoints)
         try FileManager.default.createDirectory(atPath: abandoned, withIntermediateDirectories: false)
-        try await taker.transfer.receiver.install(file.outline, path: file.path)
+        try await snapshot.install(at: taker)
         #expect(try await taker.coordinator.sequencer.committedFold().state.encode().elementsEqual(expected))
         #expect(!FileSystem.exists(abandoned))
-        for node in [giver, taker] {
-            #expect(try FileManager.default.contentsOfDirectory(atPath: node.directory + "/state").count == 1)
-        }
+        #expect(try FileManager.default.contentsOfDirectory(atPath: taker.directory + "/state").count == 1)
 
         // As if the process had ended right after its note.
-        try FileSystem.remove("\(checkpoints)/\(LedgerCheckpoint.fileName(index: file.outline.index))")
+        try FileSystem.remove("\(checkpoints)/\(LedgerCheckpoint.fileName(index: snapshot.file.outline.index))")
         let log = RaftLogOptions(
             directory: taker.directory + "/next-log", identity: LogIdentity(clusterID: "test", nodeID: NodeID(2)))
         _ = try SnapshotInstallation(dataDirectory: taker.directory).resume(checkpoints: checkpoints, log: log)

@@ -43,7 +43,6 @@ class Damage(ClusterTest):
             self.assertRegex(problems(cluster, node)[0], "the table transactions, id from the first to txn_")
             self.assertIn('redoubt_differing_piece{from="the first",table="transactions"', self.metrics(cluster, node))
             self.assertEqual(cluster.request("GET", f"/transactions/{self.payment}", node=node)[0], 503)
-            self.assertEqual(cluster.request("POST", "/cluster/snapshot", node=node)[0], 503)
             self.assertTrue(all(is_ready(cluster, other) for other in NODES if other != node))
             cluster.shell(f"stop_node {node}; start_node {node}")
             eventually("the restart", lambda: self.answers(cluster, node))

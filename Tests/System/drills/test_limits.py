@@ -70,6 +70,5 @@ class Limits(ClusterTest):
         payment = smallest(1) | {"amount": 999_999_999_999_999, "currency": "XPF"}
         for _ in range(11):
             self.assertEqual(self.post([payment] * 10_000)[0], 202)
-        cluster.redoubt("cluster", "snapshot", "--node", 1)
-        cluster.script("restart", 1)
+        cluster.restart_with_checkpoint(1)
         self.assertEqual(cluster.redoubt("verify")["transactions"], 110_000)

@@ -202,7 +202,7 @@ class Repetitions(ClusterTest):
         self.make("POST /pipeline/dead-letters/replay", body={"dry_run": False})
         for action in ("pause", "resume"):
             self.make(f"POST /pipeline/{action}")
-        for action in ("verify", "snapshot", "backup", "resume"):
+        for action in ("verify", "backup", "resume"):
             self.make(f"POST /cluster/{action}")
         self.make("POST /cluster/upgrade/finish")
         self.make("POST /cluster/repair")

@@ -48,7 +48,7 @@ class State(ClusterTest):
 
     def test_nodes_with_different_caches_forget_nothing_and_stay_equal(self):
         node = self.follower()
-        self.nodes.ask("POST", "/cluster/snapshot", node=node)
+        self.nodes.restart_with_checkpoint(node)
         file = self.nodes.home / f"node-{node}/node.yaml"
         text, changes = re.subn(r'(users_remembered"?): 1000', r"\1: 50000", file.read_text())
         self.assertEqual(changes, 1)
@@ -95,7 +95,7 @@ class State(ClusterTest):
     @only_full
     def test_a_store_that_loses_a_file_is_rebuilt_from_the_log(self):
         node = self.follower()
-        self.nodes.ask("POST", "/cluster/snapshot", node=node)
+        self.nodes.restart_with_checkpoint(node)
         for table in self.nodes.home.glob(f"node-{node}/data/state/*/*.sst"):
             table.unlink()
         self.assertTrue(self.nodes.redoubt("users", "erase", "grace")["complete"])

@@ -114,7 +114,7 @@ class Status(ClusterTest):
         # The state has no files before its first checkpoint.
         eventually("the node", lambda: self.nodes.request("GET", "/health/ready")[0] == 200)
         self.nodes.pay(10)
-        self.nodes.redoubt("cluster", "snapshot")
+        self.nodes.restart_with_checkpoint(1)
         run("fallocate", "--length", shutil.disk_usage(data).free - (30 << 20), data / "ballast")
         self.shows("state_room", "MiB more free space", "Free space")
         self.shows("disk_room", "less than a tenth free", "Free space")

@@ -144,6 +144,17 @@ class Cluster:
         answer = self.ask("POST", "/transactions/batch", "\n".join(lines), node)
         return list(answer["transaction_ids"])
 
+    def restart_with_checkpoint(self, node: int) -> None:
+        """A node writes a checkpoint at its stop if the log has grown by 4 MiB since the last. A list provides those."""
+        for turn in range(5):
+            entries = [f"{turn}-{number}-{'x' * 240}" for number in range(4_000)]
+            self.ask("PUT", "/lists/ballast", json.dumps({"kind": "merchant", "entries": entries}), node)
+        self.ask("DELETE", "/lists/ballast", node=node)
+        # A node answers a read only when it has applied all of this.
+        self.ask("GET", "/lists", node=node)
+        self.script("restart", node)
+        assert list(self.home.glob(f"node-{node}/data/checkpoints/*.checkpoint")), f"node {node} has no checkpoint"
+
     @contextmanager
     def load(self) -> Iterator[dict[str, float]]:
         """Some hundred payments a second, at any node that runs. Gives when each was acknowledged."""

@@ -52,9 +52,9 @@ class StoredData(ClusterTest):
         return alert
 
     def back_up(self) -> int:
-        """Also leaves checkpoints and an operator's snapshot."""
+        """Also leaves a checkpoint."""
         index = self.old.digest()[0]
-        self.old.ask("POST", "/cluster/snapshot")
+        self.old.restart_with_checkpoint(1)
         self.old.wait_for("full", self.old.ask("POST", "/cluster/backup")["index"])
         return index
 
@@ -84,7 +84,7 @@ class StoredData(ClusterTest):
         self.assertIn("transactions", places_with("card-ecalevol.ada", cluster, keys))
         cluster.redoubt("users", "hold", "ada.lovelace", "--reason", "case 17")
         before = self.back_up()
-        self.assertEqual(places_with("ada.lovelace", cluster, keys), EVERYWHERE | {"data/snapshots/kept"})
+        self.assertEqual(places_with("ada.lovelace", cluster, keys), EVERYWHERE)
         export = self.export(cluster, "ada.lovelace")
         parts = {name: len(part) for name, part in export.items() if isinstance(part, list)}
         self.assertEqual(parts.pop("label_withdrawals"), 0)

@@ -8,7 +8,7 @@ struct ClusterCommand: AsyncParsableCommand {
         abstract: "Look at a cluster, and change it.",
         subcommands: [
             ClusterStatusCommand.self, ClusterAddCommand.self, ClusterRemoveCommand.self, ClusterReplaceCommand.self,
-            ClusterTransferCommand.self, VerifyCommand.self, ClusterSnapshotCommand.self, ClusterHistoryCommand.self,
+            ClusterTransferCommand.self, VerifyCommand.self, ClusterHistoryCommand.self,
             ClusterMaintenanceCommand.self, ClusterRepairCommand.self, ClusterUpgradeCommand.self,
             ClusterResumeCommand.self, ClusterReportCommand.self,
         ])

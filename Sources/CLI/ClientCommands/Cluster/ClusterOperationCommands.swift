@@ -25,28 +25,6 @@ package struct ClusterTransferCommand: AdministrationCommand {
     }
 }
 
-package struct ClusterSnapshotCommand: AdministrationCommand {
-    package static let configuration = CommandConfiguration(
-        commandName: "snapshot",
-        abstract: "Have a node write a snapshot of the ledger.",
-        discussion: """
-            The snapshot is written to that node's own disk. Exit code: 0 when it is written, 1 or 2 otherwise.
-            """)
-
-    @OptionGroup package var administration: AdministrationOptions
-
-    @Option(name: .long, help: ArgumentHelp("Which node. Default: one that does not lead.", valueName: "number"))
-    package var node: UInt64?
-
-    package init() {}
-
-    package func validate() throws { try checkMember(node) }
-
-    package func answer(from cluster: ClusterClient) async throws -> SnapshotReceipt {
-        try await cluster.send(.snapshot, to: try await cluster.endpoint(of: node, prefersFollower: true))
-    }
-}
-
 package struct ClusterHistoryCommand: AdministrationCommand {
     package static let configuration = CommandConfiguration(
         commandName: "history",
@@ -161,13 +139,6 @@ extension UpgradeReceipt: CommandResult {
     package var text: String {
         guard let index else { return "The cluster uses the formats of \(to) already." }
         return "The cluster uses the formats of \(to) from entry \(index) on. Version \(from) now refuses to start."
-    }
-}
-
-extension SnapshotReceipt: CommandResult {
-    package var text: String {
-        "\(path): \((Double(bytes) / 1e6).rounded(places: 1)) MB up to entry \(index), tables up to \(appliedIndex), "
-            + "in \(seconds.rounded(places: 1)) s."
     }
 }
 

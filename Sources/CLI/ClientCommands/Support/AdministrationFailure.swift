@@ -127,7 +127,6 @@ package enum AdministrationFailure: Error, Sendable, Equatable, CustomStringConv
         case "undo-under-way": "Wait until `redoubt imports list` shows no undo, then repeat this."
         case "backtest-under-way": "Wait for it, or end it: `redoubt rules backtest --cancel ID`."
         case "precondition-failed": "Look at it again, and run this again if it is still right."
-        case "snapshot-under-way": "Run this again when the snapshot is written."
         case "upgrade-under-way": "Restart these nodes with the new program, then run this again."
         case "upgrade-not-finished":
             "Once every node runs the new program, run `redoubt cluster upgrade finish`, then this again."

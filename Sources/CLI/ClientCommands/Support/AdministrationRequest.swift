@@ -88,7 +88,6 @@ extension AdministrationRequest {
 
     static let consoleSession = get("/console/session")
     package static let finishUpgrade = post("/cluster/upgrade/finish")
-    package static let snapshot = post("/cluster/snapshot")
     static let resume = post("/cluster/resume")
     package static let backUp = post("/cluster/backup")
     package static let backupStatus = get("/cluster/backup")

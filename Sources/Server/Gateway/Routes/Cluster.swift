@@ -24,7 +24,6 @@ extension Route {
         Route(.POST, "/cluster/upgrade/finish", .operator, keeps: .reply) {
             try await $0.perform(.finishUpgrade(author: $1.subject), $1)
         },
-        Route(.POST, "/cluster/snapshot", .operator, keeps: .reply) { try await $0.perform(.snapshot, $1) },
         Route(.POST, "/cluster/repair", .operator, body: .json(4096), keeps: .reply) { try await $0.postRepair($1) },
         Route(.PUT, "/cluster/maintenance", .operator, body: .json(4096), keeps: .reply) {
             try await $0.putMaintenance($1)
@@ -54,7 +53,6 @@ extension Responder {
         case .membership(let receipt): try .json(receipt, receipt.isFinal ? .ok : .accepted)
         case .transfer(let receipt): try .json(receipt)
         case .upgrade(let receipt): try .json(receipt)
-        case .snapshot(let receipt): try .json(receipt)
         case .maintenance(let receipt): try .json(receipt)
         case .repair(let status): try .json(status, .accepted)
         }

@@ -15,8 +15,6 @@ import Synchronization
 final class ClusterAdministrator: NodePart {
     /// The time limit of a request; elections count.
     private static let deadline: Duration = .seconds(10)
-    /// The number of operators' snapshots that are kept.
-    private static let keptSnapshots = 2
 
     private typealias Waiter = CheckedContinuation<ClusterResponse, Never>
 
@@ -41,7 +39,6 @@ final class ClusterAdministrator: NodePart {
     func perform(_ operation: ClusterOperation) async throws(BackendError) -> ClusterReceipt {
         switch operation {
         case .add, .remove, .replace, .transfer, .finishUpgrade: try await carry(operation)
-        case .snapshot: .snapshot(try await takeSnapshot())
         case .maintenance(let isOn): .maintenance(try await setMaintenance(isOn))
         case .repair(let source): .repair(try await core.transfer.repair.begin(from: source))
         }
@@ -103,25 +100,6 @@ final class ClusterAdministrator: NodePart {
 
     // MARK: Operations on this node
 
-    private func takeSnapshot() async throws(BackendError) -> SnapshotReceipt {
-        let start = ContinuousClock.now
-        let file: SnapshotFile
-        let appliedIndex: LogIndex
-        do {
-            (file, appliedIndex) = try await core.transfer.sender.makeSnapshot(in: directory.keptSnapshots)
-        } catch {
-            throw BackendError(snapshot: error)
-        }
-        let seconds = Double((ContinuousClock.now - start) / .milliseconds(1)) / 1_000
-        directory.removeKeptSnapshots(but: Self.keptSnapshots)
-        let outline = file.outline
-        history.record(
-            .snapshot, term: outline.term, index: outline.index, "written to \(file.path), \(outline.byteCount) bytes")
-        return SnapshotReceipt(
-            index: outline.index.rawValue, appliedIndex: appliedIndex.rawValue, bytes: outline.byteCount,
-            path: file.path, seconds: seconds)
-    }
-
     private func setMaintenance(_ isOn: Bool) async throws(BackendError) -> MaintenanceReceipt {
         do {
             try directory.setMaintenance(isOn)
@@ -144,19 +122,6 @@ final class ClusterAdministrator: NodePart {
         while ContinuousClock.now < deadline {
             if let leader = replica.overview.status.leader, leader != node { return }
             try? await Task.sleep(for: .milliseconds(10))
-        }
-    }
-}
-
-extension BackendError {
-    init(snapshot error: any Error) {
-        switch error {
-        case let error as BackendError: self = error
-        case is NothingToSnapshot:
-            self = .unavailable(reason: "nothing is committed yet", retryAfterSeconds: 1)
-        case LedgerSnapshotError.busy:
-            self = .conflict(code: .snapshotUnderWay, detail: "this node is writing one")
-        default: self = .internal("no snapshot: \(error)")
         }
     }
 }

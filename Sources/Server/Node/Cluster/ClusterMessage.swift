@@ -171,7 +171,7 @@ package enum ClusterResponse: Codable, Equatable, Sendable {
             case .membership(let receipt): self = .membership(receipt)
             case .transfer(let receipt): self = .transfer(receipt)
             case .upgrade(let receipt): self = .upgrade(receipt)
-            case .snapshot, .maintenance, .repair: self = .unknown
+            case .maintenance, .repair: self = .unknown
             }
         } catch .conflict(let code, let detail) {
             self = .conflict(code: code.rawValue, detail: detail)

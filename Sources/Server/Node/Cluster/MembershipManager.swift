@@ -252,7 +252,7 @@ actor MembershipManager: NodePart {
             return .membership(try await remove(number))
         case .transfer(let number):
             return .transfer(try await transfer(to: number))
-        case .finishUpgrade, .snapshot, .maintenance, .repair:
+        case .finishUpgrade, .maintenance, .repair:
             throw .internal("\(operation) does not change the members")
         }
     }

@@ -2,21 +2,12 @@ import Basics
 import LedgerStore
 import Synchronization
 
-/// One of the three ways to install a snapshot.
+/// One of the two ways to install a snapshot.
 ///
 /// Once `SnapshotInstallation` has written its note, the node must be able to finish without any other member, also after
 /// a crash. So each way writes the note only when all rows are on this machine. They differ in how the rows get there.
 protocol InstallMethod {
     func install(_ snapshot: ReceivedSnapshot) async throws
-}
-
-/// The snapshot's file has all rows. One transaction replaces the tables.
-struct WholeInstall: InstallMethod {
-    func install(_ snapshot: ReceivedSnapshot) async throws {
-        try snapshot.writeNote()
-        guard let state = try await snapshot.replaceTables(by: .onDisk) else { return }
-        try await snapshot.adopt(state)
-    }
 }
 
 /// The pieces wait in a folder until all have come. A node with content keeps that if the leader goes away meanwhile.

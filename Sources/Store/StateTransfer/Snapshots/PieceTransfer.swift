@@ -7,8 +7,7 @@ import Raft
 import Replica
 import Synchronization
 
-/// Carries the pieces of a snapshot from the leader to its receiver, which asks for each one that it lacks. Only a
-/// snapshot of version 0.3 or later causes these messages.
+/// Carries the pieces of a snapshot from the leader to its receiver, which asks for each one that it lacks.
 final class PieceTransfer: TransferPart {
     /// The first byte of a message, by which `PeerFrame` recognises it. The number of the request follows.
     private enum Kind: UInt8 {
@@ -18,7 +17,7 @@ final class PieceTransfer: TransferPart {
         case rows
         /// With a reason.
         case refusal
-        /// From version 0.4 on, with the snapshot's id and a `RecordRequest`. Its `rows` are the length of a
+        /// With the snapshot's id and a `RecordRequest`. Its `rows` are the length of a
         /// `RecordAnswer`, 4 bytes, and that answer.
         case recordRequest
 
@@ -173,7 +172,7 @@ final class PieceTransfer: TransferPart {
         }
     }
 
-    final class Source: PieceSource {
+    final class Source: SnapshotSource {
         let isPaced = true
         private let transfer: PieceTransfer
         private let id: UInt64

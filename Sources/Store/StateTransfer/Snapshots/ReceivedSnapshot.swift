@@ -19,7 +19,7 @@ struct ReceivedSnapshot: TransferPart {
     let outline: SnapshotOutline
     let path: String
     let header: LedgerSnapshotHeader
-    /// From version 0.4 on: the state, whose records are durable already.
+    /// The state, whose records are durable already. Nil if this node keeps its records in memory.
     var staged: LedgerState?
 
     /// From now on a restart continues the installation.

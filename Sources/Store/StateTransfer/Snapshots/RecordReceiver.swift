@@ -14,18 +14,8 @@ struct RecordReceiver: TransferPart {
     let checkpoint: LedgerCheckpoint
     let storage: StateStorage
 
-    /// From a file that has the records itself.
-    func read(path: String) async throws -> LedgerState {
-        try await assemble(from: nil) { assembly in
-            try LedgerSnapshot.forEachRecordPiece(path: path) { piece in
-                try assembly.apply(piece)
-                store.pace.spend(piece.count)
-            }
-        }
-    }
-
     /// Fetches only what differs from this node's newest checkpoint, unless that turns out to be damaged.
-    func fetch(from leader: PieceTransfer.Source) async throws -> LedgerState {
+    func fetch(from leader: any SnapshotSource) async throws -> LedgerState {
         defer { store.showInstallation(nil) }
         @Sendable func fill(_ assembly: inout StateAssembly) throws {
             try assembly.fetch(

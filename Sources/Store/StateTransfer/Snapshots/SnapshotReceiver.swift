@@ -1,10 +1,16 @@
 import Basics
 import Coordinator
 import Ledger
-import LedgerStore
+package import LedgerStore
 package import Raft
 import Replica
 import Synchronization
+
+/// Gives what a snapshot's file only lists: the rows of its pieces, and the records of its state.
+package protocol SnapshotSource: PieceSource {
+    /// Asks for records. The result waits for the answer.
+    func requestRecords(_ request: RecordRequest) -> () throws -> RecordAnswer
+}
 
 /// Chooses how a snapshot is installed, and removes what an installation leaves behind.
 package struct SnapshotReceiver: TransferPart {
@@ -13,28 +19,34 @@ package struct SnapshotReceiver: TransferPart {
 
     /// The node must not lead. Throws the errors of `LedgerStore.installSnapshot`, `InvalidLedgerState` if the nodes are
     /// configured differently, `FileError`, or `SequencerError.leads`.
-    package func install(_ outline: SnapshotOutline, path: String) async throws {
+    ///
+    /// - Parameter source: nil for the present leader.
+    package func install(_ outline: SnapshotOutline, path: String, from source: (any SnapshotSource)? = nil)
+        async throws
+    {
         // An installation from before a restart may still need its note and its pieces.
         while store.isInstalling { try await Task.sleep(for: .milliseconds(100)) }
         let header = try LedgerSnapshot.header(path: path, clusterID: coordinator.checkpoints.clusterID)
         var snapshot = ReceivedSnapshot(context: context, outline: outline, path: path, header: header)
-        let method = try await prepare(&snapshot)
+        let method = try await prepare(&snapshot, from: source)
         try await method.install(snapshot)
     }
 
     /// Stages the state's records, and returns the way in which the rows follow.
-    private func prepare(_ snapshot: inout ReceivedSnapshot) async throws -> any InstallMethod {
+    private func prepare(_ snapshot: inout ReceivedSnapshot, from source: (any SnapshotSource)?) async throws
+        -> any InstallMethod
+    {
         let content = try await onOwnThread("pieces") { [snapshot] in
             try LedgerSnapshot.load(path: snapshot.path, clusterID: snapshot.header.clusterID, pace: store.pace)
         }
-        let storage = content.checkpoint.hasRecords ? coordinator.options.storage : nil
-        let records = storage.map { RecordReceiver(context: context, checkpoint: content.checkpoint, storage: $0) }
         guard let listed = content.pieces else {
-            snapshot.staged = try await records?.read(path: snapshot.path)
-            return WholeInstall()
+            throw FileError.damaged(path: snapshot.path, reason: "it lists no pieces")
         }
-        let leader = try pieces.source(of: listed, snapshot: snapshot.header.id)
-        snapshot.staged = try await records?.fetch(from: leader)
+        let leader: any SnapshotSource = try source ?? pieces.source(of: listed, snapshot: snapshot.header.id)
+        if let storage = coordinator.options.storage {
+            let records = RecordReceiver(context: context, checkpoint: content.checkpoint, storage: storage)
+            snapshot.staged = try await records.fetch(from: leader)
+        }
         try installation.setUncomparedSource(replica.overview.status.leader?.number ?? 0)
         if await hasNothingToLose() { return StreamedInstall(content: content, leader: leader) }
         return GatheredInstall(content: content, pieces: listed, leader: leader, transfer: pieces)

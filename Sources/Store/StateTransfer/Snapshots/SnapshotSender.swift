@@ -9,7 +9,7 @@ package struct NothingToSnapshot: Error, Equatable, CustomStringConvertible {
     package var description: String { "nothing is committed yet that a snapshot could hold" }
 }
 
-/// Makes snapshots: for operators, and for members that need entries which the log has dropped.
+/// Makes snapshots for members that need entries which the log has dropped.
 ///
 /// A snapshot has the newest checkpoint, and the tables as they are now. Its receiver continues with the log after that
 /// checkpoint, so that part of the log is kept for as long as the `SnapshotFile` exists.
@@ -17,18 +17,10 @@ package struct SnapshotSender: TransferPart {
     let context: TransferContext
     let pieces: PieceTransfer
 
-    /// Writes a file that has all records and rows. `appliedIndex` is the last entry that the rows include.
-    ///
-    /// Throws `NothingToSnapshot`, `FileError`, and what `LedgerStore.exportSnapshot` throws.
-    package func makeSnapshot(in directory: String) async throws -> (file: SnapshotFile, appliedIndex: LogIndex) {
-        let draft = try await draft(in: directory)
-        let snapshot = try await store.exportSnapshot(
-            to: draft.path, checkpoint: draft.checkpoint, records: draft.records, id: draft.id)
-        return (draft.file(of: snapshot, loan: nil), snapshot.appliedIndex)
-    }
-
     /// Writes a file that lists the pieces. Rows and records stay where they are until a member asks for them.
-    func lendSnapshot() async throws -> SnapshotFile {
+    ///
+    /// Throws `NothingToSnapshot`, `FileError`, and what `LedgerStore.lendSnapshot` throws.
+    package func lendSnapshot() async throws -> SnapshotFile {
         let draft = try await draft(in: context.snapshotDirectory)
         let lent = try await store.lendSnapshot(to: draft.path, checkpoint: draft.checkpoint, id: draft.id)
         if let records = draft.records { pieces.lend(records, ofSnapshot: draft.id) }
@@ -46,7 +38,7 @@ package struct SnapshotSender: TransferPart {
 
         var path: String { "\(directory)/\(LedgerSnapshot.fileName(index: checkpoint.index, id: id))" }
 
-        func file(of snapshot: LedgerSnapshot, loan: (any Sendable)?) -> SnapshotFile {
+        func file(of snapshot: LedgerSnapshot, loan: any Sendable) -> SnapshotFile {
             let outline = SnapshotOutline(
                 id: id, index: checkpoint.index, term: checkpoint.term, membership: checkpoint.membership,
                 byteCount: snapshot.byteCount)

@@ -136,14 +136,16 @@ extension ClusterFault {
                 try await cluster.loseDisk(node)
                 try await cluster.replace(node)
             }
-            var kept: String?
-            if file == .checkpoint || file == .snapshot {
-                // A node writes checkpoints after megabytes of log, or for a snapshot that is asked for.
-                let answer = try await cluster.change("POST", "/cluster/snapshot", at: [node])
-                kept = answer.decoded(SnapshotReceipt.self)?.path
+            switch file {
+            case .log, .identity:
+                try await cluster.killNode(node)
+            case .checkpoint:
+                try await cluster.stopWithCheckpoint(node)
+            case .snapshot:
+                let snapshot = try await cluster.replaceBySnapshot(node)
+                try await cluster.killNode(node)
+                try interruptInstallation(of: snapshot, in: data)
             }
-            try await cluster.killNode(node)
-            if file == .snapshot { try interruptInstallation(of: kept, node, in: data) }
             guard let path = file.path(in: data) else { throw ChaosError.node(node, "has no \(file.rawValue) on disk") }
             let flip = try BitFlip(in: path, random: site.random)
             let logBytes = cluster.log(of: node).count
@@ -164,12 +166,50 @@ extension ClusterFault {
         }
     }
 
-    /// Leaves a node as a crash in the middle of an installation does: with the file, and the mark that names it. A
-    /// leader sends a snapshot only after more log than a run has, so this one is the node's own.
-    private static func interruptInstallation(of kept: String?, _ node: Int, in data: String) throws {
-        guard let kept else { throw ChaosError.node(node, "does not say where its snapshot is") }
-        try FileManager.default.copyItem(atPath: kept, toPath: "\(data)/snapshots/incoming-1.part")
+    /// Leaves a node as a crash in the middle of an installation does: with the file, and the mark that names it.
+    private static func interruptInstallation(of snapshot: Data, in data: String) throws {
+        try snapshot.write(to: URL(fileURLWithPath: "\(data)/snapshots/incoming-1.part"))
         try Data("\(data)/snapshots/incoming-1.part".utf8).write(to: URL(fileURLWithPath: data + "/installing"))
+    }
+}
+
+extension TestCluster {
+    /// Stops a node so that it has a new checkpoint. A node writes one at its stop if the log has grown by 4 MiB since
+    /// the last, so a list is replaced until it has.
+    fileprivate func stopWithCheckpoint(_ node: Int) async throws {
+        let padding = String(repeating: "x", count: 240)
+        for round in 1...5 {
+            let entries = (1...4_000).map { "\"\(round)-\($0)-\(padding)\"" }.joined(separator: ",")
+            try await change("PUT", "/lists/ballast", body: #"{"kind":"merchant","entries":[\#(entries)]}"#, at: [node])
+        }
+        try await change("DELETE", "/lists/ballast", at: [node], orProblem: "not-found")
+        // A node answers a read only when it has applied all of this.
+        try await change("GET", "/lists", at: [node])
+        try await stopNode(node)
+    }
+
+    /// Gives a node an empty disk when the log no longer reaches back. Returns the snapshot that the leader makes for it.
+    fileprivate func replaceBySnapshot(_ node: Int) async throws -> Data {
+        let givers = others(than: node)
+        // An erasure removes the log before it.
+        try await change("POST", "/users/nobody/erasure", at: givers)
+        for giver in givers {
+            let isPurged = await holds(within: 60) { await view(giver)?.firstIndex ?? 0 > 1 }
+            guard isPurged else { throw ChaosError.node(giver, "keeps its whole log after an erasure") }
+        }
+        try await loseDisk(node)
+        // The leader keeps the file only while the node needs it.
+        let folders = givers.map { layout.data($0) + "/snapshots" }
+        async let found = poll(seconds: 120, every: 5) { folders.lazy.compactMap(Self.snapshot).first }
+        try await replace(node)
+        guard let snapshot = await found else { throw ChaosError.node(node, "was replaced without a snapshot") }
+        return snapshot
+    }
+
+    private static func snapshot(in folder: String) -> Data? {
+        let names = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
+        guard let name = names.first(where: { $0.hasSuffix(".snapshot") }) else { return nil }
+        return FileManager.default.contents(atPath: "\(folder)/\(name)")
     }
 }
 

@@ -83,7 +83,7 @@ final class Purger: NodePart {
             pending?.hasCheckpoint = true
         }
         guard coordinator.hasCompacted(through: purge.last) else { return }
-        try directory.purge(through: purge.last)
+        try directory.purge()
         configuration.stateStorage.removeLeftovers()
         // A transfer that was given up has left a copy of the state.
         if replica.overview.current.incomingSnapshot == nil {
