@@ -98,7 +98,7 @@ def fill(name: str, shop: Shop, customers: int) -> None:
     wait_until_idle(shop)
     known = shop.ask("GET", "/users/customer-0/profile")["payments"]
     counters = shop.ask("GET", "/counters")["counters"]
-    exact = sum(counter["exact"] and not counter["evicted"] for counter in counters)
+    exact = sum(counter["exact"] for counter in counters)
     size = sum(table.stat().st_size for table in shop.home.glob("node-1/data/state/*/*.sst"))
     print(
         f"{name}: the first customer has {known} of 30 payments, {exact} of {len(counters)} counters are exact, "

@@ -13,10 +13,8 @@ kafka_defaults() {
     KAFKA_DEAD_LETTER_TOPIC=${REDOUBT_KAFKA_DEAD_LETTER_TOPIC:-$KAFKA_TOPIC.dead-letters}
     KAFKA_WHEN_UNAVAILABLE=${REDOUBT_KAFKA_WHEN_UNAVAILABLE:-refuse}
     KAFKA_POSTS=${REDOUBT_KAFKA_POSTS:-log}
-    # Empty: what the node thinks.
-    KAFKA_SESSION_TIMEOUT=${REDOUBT_KAFKA_SESSION_TIMEOUT_MILLISECONDS:-}
 }
-KAFKA_SETTINGS=(KIND BROKERS TOPIC GROUP ALERTS_TOPIC DEAD_LETTER_TOPIC WHEN_UNAVAILABLE POSTS SESSION_TIMEOUT)
+KAFKA_SETTINGS=(KIND BROKERS TOPIC GROUP ALERTS_TOPIC DEAD_LETTER_TOPIC WHEN_UNAVAILABLE POSTS)
 KAFKA_PARTITIONS=12
 KAFKA_SMALL_PARTITIONS=3
 
@@ -52,8 +50,6 @@ check_kafka_settings() {
     [[ $KAFKA_GROUP =~ ^[a-zA-Z0-9._-]{1,249}$ ]] || fail "\"$KAFKA_GROUP\" is no name of a group"
     [[ $KAFKA_WHEN_UNAVAILABLE =~ ^(refuse|log)$ ]] || fail "REDOUBT_KAFKA_WHEN_UNAVAILABLE must be refuse or log"
     [[ $KAFKA_POSTS =~ ^(topic|log)$ ]] || fail "REDOUBT_KAFKA_POSTS must be topic or log"
-    [[ $KAFKA_SESSION_TIMEOUT =~ ^([0-9]{4,6})?$ ]] ||
-        fail "REDOUBT_KAFKA_SESSION_TIMEOUT_MILLISECONDS must be a number from 1000 to 300000"
     IFS=, read -ra brokers <<<"$KAFKA_BROKERS"
     for broker in "${brokers[@]}"; do
         [[ $broker =~ ^[a-zA-Z0-9.:_-]+:[0-9]{1,5}$ ]] || fail "\"$broker\" is no broker: host:port, commas between them"
@@ -104,7 +100,6 @@ kafka_section() {
     echo "  when_unavailable: ${KAFKA_WHEN_UNAVAILABLE:?}"
     # Earlier versions refuse the key, and topic is the node's default.
     if [[ ${KAFKA_POSTS:-topic} != topic ]]; then echo "  posts: $KAFKA_POSTS"; fi
-    if [[ -n ${KAFKA_SESSION_TIMEOUT:-} ]]; then echo "  session_timeout_milliseconds: $KAFKA_SESSION_TIMEOUT"; fi
 }
 
 # write_kafka_section N: the node's configuration says what $BASE/kafka says. False if it did already.

@@ -489,7 +489,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: A counter of the rules lacks events of its window.
-          description: It still reads the stored payments, or was full before version 0.4. See `redoubt counters`.
+          description: It still reads the stored payments. See `redoubt counters`.
       - alert: RedoubtPaused
         expr: max(redoubt_is_paused) == 1
         for: 15m

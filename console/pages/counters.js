@@ -18,21 +18,13 @@ function purpose({ built_in, only_for_models, models }) {
 
 const content = ({ counters }) =>
   counters.length
-    ? [
-        table(
-          'Counters',
-          ['Counter', 'Window', 'State'],
-          counters.map(counter => [
-            [name(counter.name), purpose(counter)],
-            duration(counter.window_seconds),
-            state(counter),
-          ]),
-        ),
-        counters.some(counter => counter.evicted && !counter.exact) &&
-          h(
-            'p',
-            { class: 'quiet' },
-            'A counter is full and counts too little. Finish the upgrade to remove its limit.',
-          ),
-      ]
+    ? table(
+        'Counters',
+        ['Counter', 'Window', 'State'],
+        counters.map(counter => [
+          [name(counter.name), purpose(counter)],
+          duration(counter.window_seconds),
+          state(counter),
+        ]),
+      )
     : h('p', null, 'The active rules have no counters.')

@@ -28,8 +28,6 @@ public struct ClusterStatus: Codable, Equatable, Sendable {
     public var clusterProblems: [Problem]?
     /// The last one since the node started.
     public var repair: RepairStatus?
-    /// Nil unless one is under way.
-    public var recall: RecallStatus?
     /// Nil unless several clusters share the topic.
     public var shard: ShardStatus?
     /// True if the node's program was built without optimisation, and else nil.

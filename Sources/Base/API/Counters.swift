@@ -10,9 +10,6 @@ public struct CounterList: Codable, Equatable, Sendable {
         public var onlyForModels: Bool?
         public var windowSeconds: Int64 = 0
         public var cells = 0
-        public var capacity = 0
-        /// The cells that had to make room before their time.
-        public var evicted: UInt64 = 0
         /// It still reads the payments that were stored before it.
         public var filling = false
         /// It has all events of a window that ends now.

@@ -4966,14 +4966,6 @@ components:
             number: { type: integer, description: From 0. }
             count: { type: integer }
             partitioner: { type: string, examples: [murmur2, crc32, fnv1a] }
-        recall:
-          description: Present while an upgraded cluster brings back the customers that earlier versions had forgotten.
-          type: object
-          required: [stage, percent, customers]
-          properties:
-            stage: { enum: [index, profiles] }
-            percent: { type: integer, description: An estimate for both stages together. }
-            customers: { type: integer, description: The profiles that were rebuilt so far. }
         unoptimised: { type: boolean, description: Only present if the node's program was built without optimisation. }
         leader: { type: integer, description: Absent while none is known. }
         term: { type: integer }
@@ -5349,7 +5341,7 @@ components:
               hits: { type: integer }
     Counter:
       type: object
-      required: [name, built_in, window_seconds, cells, capacity, evicted, filling, exact]
+      required: [name, built_in, window_seconds, cells, filling, exact]
       properties:
         name: { type: string }
         built_in: { type: boolean, description: It counts for the built-in feature of this name. }
@@ -5357,8 +5349,6 @@ components:
         only_for_models: { type: boolean, description: The active rules don't have it. They may have another one of the same name. }
         window_seconds: { type: integer }
         cells: { type: integer, description: In use. A cell holds a key's events of one slot of time. }
-        capacity: { type: integer, description: In cells. It limits nothing. }
-        evicted: { type: integer, description: Kept for older clients. No cells are dropped early. }
         filling: { type: boolean, description: It still reads the transactions that were stored before it. }
         exact: { type: boolean, description: It has all events of a window that ends now. }
         missing_through: { type: string, format: date-time, description: Events up to this time may be missing; absent if none is. }

@@ -8,9 +8,6 @@ extension NodeConfiguration {
         var seconds = timeouts.paymentMilliseconds / 1_000
         try section.read("payment_wait_seconds", into: &seconds, in: 1...86_400)
         timeouts.paymentMilliseconds = 1_000 * seconds
-        // Files from before version 0.4 have it, when nodes were members of the group.
-        var sessionTimeout = 0
-        try section.read("session_timeout_milliseconds", into: &sessionTimeout, in: 1_000...300_000)
         return timeouts
     }
 }

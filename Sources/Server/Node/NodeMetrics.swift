@@ -35,7 +35,6 @@ enum NodeMetrics {
             "redoubt_erasure_age_seconds", "Age of the oldest erasure that this node has yet to finish.")
         let answersDropped = gauge(
             "redoubt_answers_dropped", "Answers to changes that made room for newer ones before their time.")
-        gauge("redoubt_recall_percent_left", "Always 0: a node serves only after its conversion.").set(Int64(0))
         let resealing = gauge("redoubt_is_resealing", "1 while stored rows are put under a new sealing key, else 0.")
         let training = gauge("redoubt_training_failing", "1 if the last step of the cluster's training failed, else 0.")
         let offset = gauge("redoubt_clock_offset_seconds", "How far this node's clock is off the majority's, or 0.")

@@ -49,7 +49,6 @@ import Testing
                   start: latest
                   compression: zstd
                   linger_milliseconds: 5
-                  session_timeout_milliseconds: 20000
                   payment_wait_seconds: 20
                   patience_milliseconds: 500
                   batch_records: 200

@@ -59,8 +59,7 @@ class Cluster:
         self.home = home
         self.keys = home / "keys"
         self._offset = int(os.environ["REDOUBT_TEST_PORT_OFFSET"]) + 10 * ports
-        self.variables = {"REDOUBT_KAFKA_SESSION_TIMEOUT_MILLISECONDS": "6000"}
-        self.variables["REDOUBT_TEST_POSTGRES_TEMPLATE"] = os.environ.get("REDOUBT_TEST_POSTGRES_TEMPLATE", "")
+        self.variables = {"REDOUBT_TEST_POSTGRES_TEMPLATE": os.environ.get("REDOUBT_TEST_POSTGRES_TEMPLATE", "")}
         # Not the default of new clusters: most tests with Kafka fill the topic by posting.
         self.variables["REDOUBT_KAFKA_POSTS"] = "topic"
         home.mkdir()

@@ -133,13 +133,6 @@ package struct ClusterSummary: CommandResult {
                 ?? "Without kafka.partitioner it takes any customer"
             notes.append("The cluster is shard \(shard.number) of \(shard.count), counted from 0. \(customers).")
         }
-        if let recall = latest.recall {
-            let detail =
-                recall.stage == .index
-                ? "Ids and references come first, and erasures are not complete before them"
-                : "Profiles rebuilt so far: \(recall.customers)"
-            notes.append("The recall of forgotten customers is at \(recall.percent) %. \(detail).")
-        }
         if latest.paused == true {
             notes.append("The cluster was restored. Webhooks and Kafka wait for `redoubt cluster resume`.")
         }

@@ -15,8 +15,8 @@ extension CounterList: CommandResult {
     package var text: String {
         guard !counters.isEmpty else { return "The active rules have no counters." }
         return TextTable.text(
-            ["NAME", "WINDOW", "CELLS", "CAPACITY", "EVICTED", "STATE"],
-            counters.map { [$0.title, $0.window, $0.cells, $0.capacity, $0.evicted, $0.state] })
+            ["NAME", "WINDOW", "CELLS", "STATE"],
+            counters.map { [$0.title, $0.window, $0.cells, $0.state] })
     }
 }
 

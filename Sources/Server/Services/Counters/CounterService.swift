@@ -25,8 +25,8 @@ public struct CounterService: LedgerService {
                     counter.onlyForModels = !isOfRules
                     counter.models = readers.map(\.model.description)
                     counter.windowSeconds = shape.windowMicroseconds / 1_000_000
-                    (counter.cells, counter.capacity) = (entry.counter.cellCount, shape.capacity)
-                    (counter.evicted, counter.filling) = (entry.counter.evicted, entry.filling != nil)
+                    counter.cells = entry.counter.cellCount
+                    counter.filling = entry.filling != nil
                     counter.exact = entry.isExact(at: now)
                     if missing >= 0 { counter.missingThrough = RFC3339.text(min(missing, now)) }
                     return counter

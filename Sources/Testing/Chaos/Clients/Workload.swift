@@ -28,7 +28,7 @@ final class Workload: @unchecked Sendable {
           declines: {by: fields.card, where: outcome == declined, within: 20d}
           blocks: {by: ip, where: decision == block, within: 1h}
           cards: {by: fields.email, distinct: fields.card, within: 1d}
-          shoppers: {by: merchant, distinct: user, within: 1m, capacity: 2_000}
+          shoppers: {by: merchant, distinct: user, within: 1m}
 
         """
     /// Approves most payments, which the standard rules would not do with so many in an hour.

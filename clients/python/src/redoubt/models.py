@@ -306,8 +306,6 @@ class Counter:
     built_in: bool
     window_seconds: int
     cells: int
-    capacity: int
-    evicted: int
     filling: bool
     exact: bool
     """It has all events of a window that ends now."""
