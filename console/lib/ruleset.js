@@ -40,8 +40,8 @@ export async function saveRules(active, text, comment) {
     notify(`The rules are active on every node. ${result}`)
     return true
   } catch (error) {
-    const problem = /** @type {Error & { status: number, type: string }} */ (error)
-    const isChanged = problem.status === 412 || problem.type === 'rules-changed'
+    const problem = /** @type {Error & { status: number }} */ (error)
+    const isChanged = problem.status === 412
     const advice = 'Somebody else has changed the rules. Copy what you wrote, then load the page again.'
     notify(isChanged ? advice : problem.message, { isError: true })
     return false

@@ -15,7 +15,6 @@ public enum ConflictCode: String, CaseIterable, Sendable {
     case inMaintenance = "in-maintenance"
     case upgradeUnderWay = "upgrade-under-way"
     case upgradeNotFinished = "upgrade-not-finished"
-    case rulesChanged = "rules-changed"
     case modelChanged = "model-changed"
     case modelInUse = "model-in-use"
     case tooManyModels = "too-many-models"
@@ -84,11 +83,6 @@ public enum ConflictCode: String, CaseIterable, Sendable {
             (
                 "The cluster still uses the formats of an earlier version",
                 "when all nodes run the new version, finish the upgrade with POST /cluster/upgrade/finish, then repeat"
-            )
-        case .rulesChanged:
-            (
-                "Other rules are active",
-                "look at GET /rules, and repeat with its version if the change still makes sense"
             )
         case .modelChanged: ("Another model is active", "look at GET /models, then repeat")
         case .modelInUse: ("The model is in use", "activate another model, or end its shadow, first")

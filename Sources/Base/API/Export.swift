@@ -2,8 +2,7 @@
 public enum ExportField {
     /// Absent on the last page.
     public static let nextCursor = "Redoubt-Next-Cursor"
-    /// The number of columns on the page; in a request, the most that the client reads. It is no query parameter,
-    /// because version 0.2 refuses those that it does not know.
+    /// The number of columns on the page; in a request, the most that the client reads.
     public static let columns = "Redoubt-Columns"
     /// The number of payments on the page.
     public static let payments = "Redoubt-Payments"

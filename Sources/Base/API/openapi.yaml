@@ -688,7 +688,7 @@ paths:
         - name: Redoubt-Columns
           in: header
           schema: { type: integer, minimum: 23 }
-          description: The most columns to send; there are 31. Without it CSV has the first 23, and NDJSON has all.
+          description: The most columns to send; there are 31. Without it a page has all, also those that later releases add.
       responses:
         "200":
           description: A line for each payment. The first page of CSV begins with the names of the columns.
@@ -1017,7 +1017,7 @@ paths:
           schema: { type: string, maxLength: 512 }
         - name: If-Match
           in: header
-          description: ETags from GET /rules. The rules change only if one of these versions is still active; else 409.
+          description: ETags from GET /rules. The rules change only if one of these versions is still active; else 412.
           schema: { type: string }
         - $ref: "#/components/parameters/IfNoneMatch"
         - $ref: "#/components/parameters/IdempotencyKey"
@@ -1036,6 +1036,7 @@ paths:
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
         "409": { $ref: "#/components/responses/Conflict" }
+        "412": { $ref: "#/components/responses/PreconditionFailed" }
         "413": { $ref: "#/components/responses/Problem" }
         "415": { $ref: "#/components/responses/Problem" }
         "422": { $ref: "#/components/responses/Problem" }
@@ -1082,6 +1083,7 @@ paths:
         "403": { $ref: "#/components/responses/Problem" }
         "404": { $ref: "#/components/responses/Problem" }
         "409": { $ref: "#/components/responses/Conflict" }
+        "412": { $ref: "#/components/responses/PreconditionFailed" }
         "413": { $ref: "#/components/responses/Problem" }
         "415": { $ref: "#/components/responses/Problem" }
         "422": { $ref: "#/components/responses/Problem" }
@@ -1182,6 +1184,7 @@ paths:
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
         "409": { $ref: "#/components/responses/Conflict" }
+        "412": { $ref: "#/components/responses/PreconditionFailed" }
         "413": { $ref: "#/components/responses/Problem" }
         "415": { $ref: "#/components/responses/Problem" }
         "422": { $ref: "#/components/responses/Problem" }
@@ -4557,7 +4560,7 @@ components:
         The cluster's present state does not allow it; the detail says what to do. The types are urn:redoubt:problem:
         and one of change-under-way, not-caught-up, node-not-waiting, member-unknown, member-alive, already-member,
         last-voter, quorum-at-risk, too-many-members, transfer-under-way, transfer-failed, in-maintenance,
-        upgrade-under-way and upgrade-not-finished; of rules, lists and models rules-changed,
+        upgrade-under-way and upgrade-not-finished; of rules, lists and models
         model-changed, model-in-use, too-many-models, too-many-lists, list-kind-differs, suggestions-under-way, no-earlier-model and
         backtest-under-way; of imports undo-under-way; of streams too-many-streams; of alerts alert-changed; of webhooks too-many-webhooks; of four
         eyes approval-closed, approval-stale, second-person-needed, not-your-request and too-many-approvals; of tokens

@@ -9,8 +9,7 @@ import NIOCore
 extension Request {
     /// Nil without `If-Match` and `If-None-Match`.
     ///
-    /// - Parameter takesWeakTags: also for `If-Match`, as version 0.1 did for rules. Proxies that compress a reply may
-    ///   have made its tag weak.
+    /// - Parameter takesWeakTags: also for `If-Match`. Proxies that compress a reply may have made its tag weak.
     func precondition(takesWeakTags: Bool = false) throws(Problem) -> Precondition? {
         let match = try versions(.ifMatch, takesWeakTags: takesWeakTags)
         let noneMatch = try versions(.ifNoneMatch, takesWeakTags: true)

@@ -49,12 +49,12 @@ struct PreconditionTests {
         }
     }
 
-    @Test("Rules take a weak tag, as in version 0.1.0, and lists of tags")
+    @Test("Rules take a weak tag, and lists of tags")
     func rules() async throws {
         try await TestGateway.run(on: .own) { gateway in
             for (number, (field, expected)) in [
-                ("If-Match: W/\"{tag}\"", 200), ("If-Match: W/\"999\"", 409), ("If-Match: *", 200),
-                ("If-Match: \"999\", \"{tag}\"", 200), ("If-Match: \"998\", \"999\"", 409), ("If-None-Match: *", 409),
+                ("If-Match: W/\"{tag}\"", 200), ("If-Match: W/\"999\"", 412), ("If-Match: *", 200),
+                ("If-Match: \"999\", \"{tag}\"", 200), ("If-Match: \"998\", \"999\"", 412), ("If-None-Match: *", 412),
             ].enumerated() {
                 let field = field.replacing("{tag}", with: try await tag(of: "/rules", at: gateway))
                 let body = #"{"rules":"rules: [] # \#(number)"}"#

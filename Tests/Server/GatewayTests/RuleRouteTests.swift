@@ -43,8 +43,8 @@ struct RuleRouteTests {
 
             // Another operator has changed them meanwhile.
             let late = try await put(gateway, "rules: []\n", headers: ["If-Match: \(first)"])
-            #expect(late.status == 409)
-            _ = try late.problem("rules-changed")
+            #expect(late.status == 412)
+            _ = try late.problem("precondition-failed")
         }
     }
 

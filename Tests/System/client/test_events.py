@@ -159,7 +159,9 @@ class Events(SharedClusterTest):
         rows = [json.loads(line) for line in self.nodes.request("GET", "/export?user_id=kim")[1].splitlines()]
         self.assertEqual((rows[0]["fields"], rows[-1]["amount"], rows[-1]["merchant"]), (fields, None, None))
         path = "/export?user_id=kim&format=csv"
-        self.assertEqual({len(row) for row in csv.reader(self.nodes.request("GET", path)[1].splitlines())}, {23})
+        for headers, columns in (({}, 31), ({"Redoubt-Columns": "23"}, 23)):
+            lines = self.nodes.request("GET", path, None, headers)[1].splitlines()
+            self.assertEqual({len(row) for row in csv.reader(lines)}, {columns})
         self.assertEqual(self.nodes.request("GET", path, None, {"Redoubt-Columns": "all"})[0], 422)
         rows = list(csv.DictReader(self.nodes.request("GET", path, None, {"Redoubt-Columns": "29"})[1].splitlines()))
         self.assertEqual((json.loads(rows[0]["fields"]), rows[-1]["currency"]), (fields, ""))

@@ -247,15 +247,15 @@ class Export(ImportTest):
             event = {**MONEY, "user_id": "+49", "merchant": name, "location": "Bonn, DE", "fields": {"note": name}}
             cluster.ask("POST", "/transactions", json.dumps(event))
         safe, verbatim = (cluster.run(PROGRAM, "export", "--user=+49", *more) for more in ([], ["--verbatim"]))
-        released = cluster.request("GET", "/export?format=csv&user_id=%2B49")[1]
+        narrow = cluster.request("GET", "/export?format=csv&user_id=%2B49", None, {"Redoubt-Columns": "23"})[1]
         file = self.folder / "formulas.csv"
-        for text in (safe, verbatim, released):
+        for text in (safe, verbatim, narrow):
             written = [row["merchant"] for row in csv.DictReader(text.splitlines())]
             self.assertCountEqual(written, names.values() if text is safe else names.keys())
             file.write_text(text)
             sent = read_lines(cluster.run(PROGRAM, "import", "--dry-run", file))
             self.assertCountEqual([(row["user_id"], row["merchant"]) for row in sent], [("+49", n) for n in names])
-            if text is not released:
+            if text is not narrow:
                 # NULL is a placeholder in an own field, so it was never stored.
                 notes = [None if name == "NULL" else {"note": name} for name in names]
                 self.assertCountEqual([row.get("fields") for row in sent], notes)

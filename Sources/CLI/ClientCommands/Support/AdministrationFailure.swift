@@ -100,8 +100,6 @@ package enum AdministrationFailure: Error, Sendable, Equatable, CustomStringConv
         case "transfer-failed":
             "Check in `redoubt cluster status` that the member votes and has no lag, or leave --to out."
         case "in-maintenance": "`redoubt cluster maintenance N off` ends it, or name another member."
-        case "rules-changed":
-            "See `redoubt rules history`, apply your change to the active version, and run this again."
         case "model-in-use":
             "Activate another model first (`redoubt model activate`), or end its shadow (`redoubt model shadow "
                 + "--off`)."

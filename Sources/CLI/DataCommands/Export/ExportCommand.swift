@@ -126,7 +126,7 @@ struct ExportCommand: AsyncParsableCommand {
         var asked: Task<HTTPSResponse, any Error>? = page(after: nil, columns: ExportColumn.all.count, cluster)
         while let response = try await asked?.value {
             // All pages get the columns of the first, even if an upgrade is finished meanwhile.
-            let count = response.headers.first(name: ExportField.columns).flatMap { Int($0) } ?? ExportColumn.countIn0_2
+            let count = response.headers.first(name: ExportField.columns).flatMap { Int($0) } ?? ExportColumn.all.count
             asked = response.headers.first(name: ExportField.nextCursor).map {
                 page(after: $0, columns: count, cluster)
             }

@@ -31,7 +31,7 @@ extension Responder {
         let isCSV = try request.query.value("format", "must be \"ndjson\" or \"csv\"") { name in
             ["ndjson": false, "csv": true][name]
         }
-        let wanted = try request.exportColumns() ?? (isCSV == true ? ExportColumn.countIn0_2 : Int.max)
+        let wanted = try request.exportColumns() ?? ExportColumn.all.count
         let inWork = exportsInFlight.wrappingAdd(1, ordering: .relaxed).newValue
         defer { exportsInFlight.wrappingSubtract(1, ordering: .relaxed) }
         guard inWork <= Self.exportsAtOnce else {
@@ -61,8 +61,8 @@ extension Responder {
 extension Request {
     fileprivate func exportColumns() throws(Problem) -> Int? {
         guard let text = head.headers.first(name: ExportField.columns) else { return nil }
-        guard let count = Int(text), count >= ExportColumn.countIn0_2 else {
-            throw .invalid(ExportField.columns, "must be a number, at least \(ExportColumn.countIn0_2)")
+        guard let count = Int(text), count >= ExportRows.fewestColumns else {
+            throw .invalid(ExportField.columns, "must be a number, at least \(ExportRows.fewestColumns)")
         }
         return count
     }
@@ -85,6 +85,7 @@ extension Request {
 
 /// Writes payments as lines of CSV (RFC 4180) or JSON, with the columns of `ExportColumn`.
 private struct ExportRows {
+    static let fewestColumns = 23
     private static let quote = UInt8(ascii: "\"")
     private static let comma = UInt8(ascii: ",")
 
@@ -100,7 +101,8 @@ private struct ExportRows {
     mutating func writeHeader() {
         var names = columns.map(\.column.name)
         // The quotes tell an import that the texts are not escaped for spreadsheets: see `SpreadsheetText.isEscaped`.
-        if names.count >= ExportColumn.countIn0_3, let last = names.popLast() { names.append("\"\(last)\"") }
+        // With the fewest columns, their absence says that.
+        if names.count > Self.fewestColumns, let last = names.popLast() { names.append("\"\(last)\"") }
         bytes += (names.joined(separator: ",") + "\n").utf8
     }
 

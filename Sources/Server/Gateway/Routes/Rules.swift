@@ -61,7 +61,7 @@ extension Responder {
         switch (precondition?.match, precondition?.noneMatch) {
         // There are always rules.
         case (.any?, nil): precondition = nil
-        // A single version is part of the change: a leader of version 0.1 compares it too.
+        // A single version is part of the change, so that a refusal names the active one.
         case (.these(let versions)?, nil) where versions.count == 1: (expecting, precondition) = (versions[0], nil)
         default: break
         }

@@ -76,9 +76,8 @@ public enum DetectionChange: Sendable, Equatable, CustomStringConvertible {
 public struct RegistryService: LedgerService {
     let coordinator: Coordinator
 
-    /// Returns once the change is committed on a majority. Throws `conflict` (`preconditionFailed`, for rules
-    /// `rulesChanged`) if what it concerns does not meet the precondition. With four eyes on, the receipt may name a
-    /// request instead.
+    /// Returns once the change is committed on a majority. Throws `conflict` (`preconditionFailed`) if what it
+    /// concerns does not meet the precondition. With four eyes on, the receipt may name a request instead.
     public func change(
         _ change: DetectionChange, if precondition: Precondition? = nil, author: Author
     ) async throws(BackendError) -> ChangeReceipt {
@@ -208,7 +207,7 @@ public struct RegistryService: LedgerService {
 
     static func error(_ refusal: RegistryRefusal, of change: DetectionChange) -> BackendError {
         switch refusal {
-        case .rulesChanged: .conflict(code: .rulesChanged, detail: "\(refusal)")
+        case .rulesChanged, .preconditionFailed: .conflict(code: .preconditionFailed, detail: "\(refusal)")
         case .modelChanged: .conflict(code: .modelChanged, detail: "\(refusal)")
         case .modelInUse, .listInUse: .conflict(code: .modelInUse, detail: "\(refusal)")
         case .tooManyModels: .conflict(code: .tooManyModels, detail: "\(refusal)")
@@ -217,13 +216,6 @@ public struct RegistryService: LedgerService {
         case .unknownList(let name): .notFound(what: "list \"\(name)\"")
         case .unknownModel(let id): .notFound(what: "model \(id)")
         case .upgradeUnfinished: .conflict(code: .upgradeNotFinished, detail: "\(refusal)")
-        case .preconditionFailed:
-            // Clients of version 0.1 know this one.
-            if change.isOfRules {
-                .conflict(code: .rulesChanged, detail: "\(refusal)")
-            } else {
-                .conflict(code: .preconditionFailed, detail: "\(refusal)")
-            }
         case .unusable(let reason):
             if change.isOfRules {
                 .invalidRules([InputFault(detail: reason)])

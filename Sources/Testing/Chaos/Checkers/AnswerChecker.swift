@@ -26,7 +26,7 @@ package struct AnswerChecker: Checker {
         case (_, 200..<300): return "\(call.status!) without what was asked for: \(problem)"
         // `RegisterChecker` judges whether there was nothing to label, and whether versions differed;
         // `AvailabilityChecker` whether the node may be overloaded.
-        case (.payInvalid, _), (.label, 404), (.rules, 409), (.review, 409), (_, 429): return nil
+        case (.payInvalid, _), (.label, 404), (.rules, 412), (.review, 409), (_, 429): return nil
         case (_, 400..<500): return "\(call.status!) to a valid request: \(problem)"
         default: return nil
         }

@@ -155,7 +155,7 @@ struct RunRegisters {
                     call: .init(step, invoked: call.sent, returned: returned), number: call.number, node: call.node,
                     isLocal: call.kind == .readLocal))
         }
-        let isConflict = call.status == 409
+        let isConflict = call.status == (call.kind == .rules ? 412 : 409)
         guard let value = call.value, call.outcome != .refused || isConflict else { return }
         let returned = call.outcome == .unknown ? nil : call.ended
         switch (call.kind, call.expected) {
