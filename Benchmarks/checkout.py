@@ -210,7 +210,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--parts", nargs="+", choices=PARTS, default=PARTS)
     parser.add_argument("--customers", type=positive, default=1_000_000)
     parser.add_argument("--rounds", type=positive, default=5)
-    parser.add_argument("--against", metavar="PROGRAM", help="the reference: another build, or a release such as 0.4.0")
+    parser.add_argument("--against", metavar="PROGRAM", help="the reference: another build, or a release such as 0.5.0")
     parser.add_argument("--kinds", nargs="+", choices=KINDS, default=KINDS, help="of payments in batches and backlogs")
     parser.add_argument("--keep", type=Path, metavar="DIR", help="keeps the clusters' data there for later runs")
     parser.add_argument("--payments", type=positive, default=50_000, help="in a turn; twice as many bare ones")

@@ -98,7 +98,7 @@ kafka_section() {
     echo "  dead_letter_topic: \"${KAFKA_DEAD_LETTER_TOPIC:?}\""
     echo "  group: \"${KAFKA_GROUP:?}\""
     echo "  when_unavailable: ${KAFKA_WHEN_UNAVAILABLE:?}"
-    # Earlier versions refuse the key, and topic is the node's default.
+    # The node's default is topic.
     if [[ ${KAFKA_POSTS:-topic} != topic ]]; then echo "  posts: $KAFKA_POSTS"; fi
 }
 

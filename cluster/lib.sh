@@ -337,7 +337,7 @@ wait_ready() {
     done
 }
 
-# Waits until these nodes of a new cluster have its version. A node of 0.4.0 is ready before that.
+# Waits until these nodes of a new cluster have its version. A node may be ready a moment before the founding.
 wait_version() {
     local number status end=$((SECONDS + 60))
     for number in "$@"; do

@@ -182,7 +182,7 @@ write_node_configuration() {
     } | write_private "$directory/node.yaml"
 }
 
-# The first line of a configuration. A PostgreSQL that version 0.1 made has no database to test restores in.
+# The first line of a configuration. A PostgreSQL without the file has-scratch has no database to test restores in.
 backup_section() {
     local scratch=''
     if [[ -e $(node_directory "$1")/has-scratch ]]; then scratch=", scratch_postgres: \"$(database_uri "$1")_scratch\""; fi

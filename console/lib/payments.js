@@ -95,7 +95,6 @@ export const events = {
   signup: 'Sign-up',
   account_change: 'Account change',
 }
-/** A node of version 0.2 names no kind. */
 export const kindOf = ({ kind = 'payment' }) => events[kind] ?? kind
 export const isPayment = ({ kind = 'payment' }) => kind === 'payment'
 export const sendsMoney = payment => isPayment(payment) || payment.kind === 'payout'

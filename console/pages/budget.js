@@ -46,7 +46,6 @@ function content(now) {
   const unit = Object.keys(units).find(key => now[key]) ?? 'thresholds'
   const save = async ({ unit, size, ranking }) => {
     const body = { [unit]: unit === 'thresholds' || Number(size) }
-    // During an upgrade the cluster takes a number, but no ranking.
     if (ranking !== now.ranking) body.ranking = ranking
     if (!(await change('PUT', '/alerts/budget', body))) return
     notify('The budget is set on every node.')
@@ -57,7 +56,7 @@ function content(now) {
     save,
     field('Number', 'size', { type: 'number', step: 'any', required: true, value: now[unit] }),
     choice('Unit', 'unit', units, unit),
-    now.ranking && choice('Rank by', 'ranking', rankings, now.ranking),
+    choice('Rank by', 'ranking', rankings, now.ranking),
   )
   setting.onchange = () => {
     setting.elements.size.disabled = setting.elements.unit.value === 'thresholds'

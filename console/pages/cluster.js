@@ -69,7 +69,7 @@ function content({ cluster, nodes }) {
           ]
         : 'No leader is known, so nothing can be written. A majority of the nodes must run: start one that does not.',
     ),
-    ...(cluster.cluster_problems ?? []).map(problem => problemLine(problem, 'Cluster')),
+    ...cluster.cluster_problems.map(problem => problemLine(problem, 'Cluster')),
     ...[...nodes].flatMap(([id, { problems = [] }]) => problems.map(problem => problemLine(problem, `Node ${id}`))),
     h('section', { class: 'sheet' }, members(cluster, nodes), isOperator() && actions(cluster, nodes)),
     h(

@@ -37,17 +37,6 @@ export function show(main, { query, signal }) {
   }
   const status = h('p', { role: 'status' })
   const render = report => {
-    if (!report)
-      return sheet(
-        'Not available yet',
-        h(
-          'p',
-          null,
-          'The report begins when the upgrade is finished. ',
-          h('a', { href: '#/cluster' }, 'See the cluster'),
-          '.',
-        ),
-      )
     if (report.months.length) return content(report, wanted, query.get('month'))
     return sheet(
       `No ${report.kind}s ${period === 'all' ? 'yet' : 'in these months'}`,
@@ -106,14 +95,13 @@ function choices({ from, to, kind, currency }) {
   )
 }
 
-/** Waits while the node is still counting, and says so in `status`. Null until the upgrade is finished. */
+/** Waits while the node is still counting, and says so in `status`. */
 async function load(query, status, signal) {
   try {
     for (;;) {
       try {
         return (await call('GET', '/report', { query, signal, expected: [503] })).data
       } catch (problem) {
-        if (problem.type === 'upgrade-not-finished') return null
         if (problem.status !== 503) throw problem
         const text = `The report appears here as soon as it is ready (${problem.message.replace(/\.$/, '')}).`
         if (status.textContent !== text) status.textContent = text
@@ -199,10 +187,6 @@ function summary({ kind, currency, total: { figures } }) {
   )
 }
 
-/** A node of version 0.4 lacks some totals. */
-const sumOf = total => (total ? digits(total.amount) : '–')
-const sizeOf = total => (total ? number(total.payments) : '–')
-
 function charts({ kind, currency, months, total }) {
   const value = key => figures => Number(figures[key].amount)
   const money = total => amount({ ...total, currency })
@@ -281,8 +265,8 @@ function monthTable({ kind, months, total }, open) {
           digits(figures.flagged_losses.amount),
           share(figures.chargeback_rate, 2),
           digits(figures.stopped.amount),
-          sumOf(figures.stopped_good),
-          sumOf(figures.enforcing_cost),
+          digits(figures.stopped_good.amount),
+          digits(figures.enforcing_cost.amount),
           number(figures.reviews.payments),
           share(figures.precision, 1),
         ]
@@ -319,11 +303,11 @@ function ruleParts({ kind, currency, months, total }, span, first) {
         id ? title(id) : h('b', null, 'The model alone'),
         digits(figures.stopped.amount),
         digits(figures.stopped_frauds.amount),
-        sumOf(figures.stopped_good),
-        sumOf(figures.enforcing_cost),
+        digits(figures.stopped_good.amount),
+        digits(figures.enforcing_cost.amount),
         digits(figures.losses.amount),
         number(figures.attempts.payments),
-        sizeOf(figures.blocked),
+        number(figures.blocked.payments),
         number(figures.reviews.payments),
         share(figures.precision, 1),
       ])

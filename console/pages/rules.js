@@ -60,8 +60,7 @@ const effectOf = ({ decision, points, mode }) => [
 
 /** @type {(active: RuleVersion, recent: Awaited<ReturnType<typeof recentFigures>>, signal: AbortSignal) => unknown} */
 function ruleTable(active, { since, report, problem }, signal) {
-  const { definitions, hits = [] } = active
-  if (!definitions) return h('p', null, 'This node is of an earlier version. It has the rules only as YAML.')
+  const { definitions = [], hits = [] } = active
   if (!definitions.length) return h('p', null, 'There are no rules: the model decides alone.')
   const parts = new Map(report?.total.rules.map(({ id, figures }) => [id, figures]))
 

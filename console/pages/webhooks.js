@@ -37,11 +37,10 @@ export function show(main, { signal }) {
         event.preventDefault()
         const { name, url, secret, events } = Object.fromEntries(new FormData(event.target))
         const options = { headers: { 'If-None-Match': '*' } }
-        // A cluster refuses `events` until its upgrade is finished.
         const webhook =
           events === 'slack'
             ? { url, format: 'slack', console_url: location.origin + location.pathname }
-            : { url, secret, events: events === 'alert' ? undefined : events.split(',') }
+            : { url, secret, events: events.split(',') }
         if (await change('PUT', path`/webhooks/${name}`, webhook, options)) event.target.reset()
       },
     },

@@ -4,13 +4,11 @@ public struct ActivityAnswer: Codable, Equatable, Sendable {
     /// The beginning of the first step.
     public var from: String
     /// A number for each step, oldest first. The last step is not over yet.
-    public var approve, review, block: [UInt32]
-    /// Nil from a node of version 0.2.
-    public var challenge: [UInt32]?
+    public var approve, review, block, challenge: [UInt32]
 
     public init(
         stepSeconds: Int64, from: String, approve: [UInt32], review: [UInt32], block: [UInt32],
-        challenge: [UInt32]? = nil
+        challenge: [UInt32]
     ) {
         self.challenge = challenge
         self.stepSeconds = stepSeconds

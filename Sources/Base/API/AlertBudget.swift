@@ -5,8 +5,8 @@ public struct AlertBudgetAnswer: Codable, Equatable, Sendable {
         /// For review: payments that the budget chose, and payments that a rule decided by itself.
         public var chosen, ruled: Int
         public var blocked: Int
-        /// For review on top of the budget, and approved for lack of it. Nodes of version 0.2 send neither.
-        public var clear, heldBack: Int?
+        /// For review on top of the budget, and approved for lack of it.
+        public var clear, heldBack: Int
 
         public init(payments: Int, chosen: Int, ruled: Int, blocked: Int, clear: Int, heldBack: Int) {
             self.payments = payments
@@ -21,8 +21,8 @@ public struct AlertBudgetAnswer: Codable, Equatable, Sendable {
     /// At most one of them. Without either the active model's threshold chooses.
     @Nullable public var alertsPerThousand: Double?
     @Nullable public var alertsPerDay: Double?
-    /// "expected_loss" or "probability". Nodes before version 0.4 don't send it.
-    public var ranking: String?
+    /// "expected_loss" or "probability".
+    public var ranking: String
     /// Nil: nobody has set it since the cluster began.
     public var changedBy, changedAt: String?
     /// Nil without a budget.
@@ -31,11 +31,13 @@ public struct AlertBudgetAnswer: Codable, Equatable, Sendable {
     public var version: UInt64
 
     public init(
-        alertsPerThousand: Double?, alertsPerDay: Double?, changedBy: String?, changedAt: String?, lastDay: LastDay?,
+        alertsPerThousand: Double?, alertsPerDay: Double?, ranking: String, changedBy: String?, changedAt: String?,
+        lastDay: LastDay?,
         version: UInt64
     ) {
         _alertsPerThousand = Nullable(wrappedValue: alertsPerThousand)
         _alertsPerDay = Nullable(wrappedValue: alertsPerDay)
+        self.ranking = ranking
         self.changedBy = changedBy
         self.changedAt = changedAt
         self.lastDay = lastDay

@@ -59,13 +59,11 @@ public struct ReviewAnswer: Codable, Equatable, Sendable {
 
 /// The number of alerts in each state.
 public struct AlertCounts: Codable, Equatable, Sendable {
-    public var open, assigned, confirmed, dismissed: Int
+    public var open, assigned, confirmed, dismissed, declined: Int
     /// Those that are assigned to the caller.
     public var mine: Int
-    /// Nil from a node before version 0.4.
-    public var declined: Int?
 
-    public init(open: Int, assigned: Int, confirmed: Int, dismissed: Int, declined: Int? = nil, mine: Int) {
+    public init(open: Int, assigned: Int, confirmed: Int, dismissed: Int, declined: Int, mine: Int) {
         self.declined = declined
         self.open = open
         self.assigned = assigned

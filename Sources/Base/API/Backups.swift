@@ -24,7 +24,7 @@ public struct BackupStatus: Codable, Equatable, Sendable {
     public var test: Job
     /// Why old files were not deleted or renewed the last time.
     public var pruneFailure: String?
-    /// From version 0.4 of the cluster on.
+    /// Nil until the cluster is founded.
     public var timeline: String?
     /// Since then no second node has confirmed a full backup.
     public var unconfirmedSince: String?

@@ -21,8 +21,8 @@ public struct CaseSummary: Codable, Equatable, Sendable {
     public var firstAt, lastAt: String
     public var alertCount = 0
     public var blockedCount = 0
-    /// The blocked payments that were authorised all the same. Nil from a node of version 0.4.
-    public var chargedCount: Int?
+    /// The blocked payments that were authorised all the same.
+    public var chargedCount = 0
     public var customerCount = 0
     /// The highest of its alerts.
     public var score: Float = 0

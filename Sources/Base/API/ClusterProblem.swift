@@ -6,10 +6,9 @@ extension ClusterStatus {
         public var detail: String
         /// The node is not ready and does not lead meanwhile.
         public var takesOutOfService: Bool
-        /// Nil before version 0.5, like the next.
-        public var nextStep: String?
+        public var nextStep: String
         /// Fraud may get through unjudged meanwhile.
-        public var endsProtection: Bool?
+        public var endsProtection: Bool
 
         public init(_ kind: Kind, _ detail: String, takesOutOfService: Bool = false, nextStep: String? = nil) {
             self.kind = kind.rawValue

@@ -1,7 +1,7 @@
 /// The state of the cluster as seen by one node.
 public struct ClusterStatus: Codable, Equatable, Sendable {
-    /// Of the program, and the one whose formats the cluster keeps to. Nil: 0.1.
-    public var version, clusterVersion: String?
+    /// Of the program, and the one whose formats the cluster keeps to.
+    public var version, clusterVersion: String
     public var clusterID: String
     /// The node that answered.
     public var node: UInt64
@@ -24,8 +24,8 @@ public struct ClusterStatus: Codable, Equatable, Sendable {
     public var members: [Member]
     /// This node's own; nil if there are none.
     public var problems: [Problem]?
-    /// The problems of the whole cluster; nil before version 0.5.
-    public var clusterProblems: [Problem]?
+    /// The problems of the whole cluster.
+    public var clusterProblems: [Problem] = []
     /// The last one since the node started.
     public var repair: RepairStatus?
     /// Nil unless several clusters share the topic.
@@ -34,7 +34,7 @@ public struct ClusterStatus: Codable, Equatable, Sendable {
     public var unoptimised: Bool?
 
     public init(
-        version: String? = nil, clusterVersion: String? = nil, clusterID: String, node: UInt64,
+        version: String, clusterVersion: String, clusterID: String, node: UInt64,
         identity: Identity? = nil, maintenance: Bool = false, leader: UInt64?,
         term: UInt64, firstIndex: UInt64, lastIndex: UInt64, commitIndex: UInt64, foldedIndex: UInt64,
         appliedIndex: UInt64, flushedIndex: UInt64, logBytes: Int, postgres: Postgres, membership: Membership,
@@ -169,7 +169,7 @@ public struct NodeDigest: Codable, Equatable, Sendable {
     /// Two nodes have equal digests exactly if they have equal content.
     public var digest: String
     public var transactions: UInt64
-    /// Nil before version 0.2 of the cluster.
+    /// Nil until the cluster is founded.
     public var audit: AuditFindings?
     /// What the node knows to be wrong with its tables. A digest from remembered pieces may not show it.
     public var damage: String?

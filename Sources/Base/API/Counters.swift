@@ -4,10 +4,10 @@ public struct CounterList: Codable, Equatable, Sendable {
         public var name: String
         /// It stands in for the feature of this name.
         public var builtIn = false
-        /// The models in use that read it. Nodes before version 0.4 send neither this nor the next.
-        public var models: [String]?
+        /// The models in use that read it.
+        public var models: [String] = []
         /// The active rules don't have it. They may have another one of the same name.
-        public var onlyForModels: Bool?
+        public var onlyForModels = false
         public var windowSeconds: Int64 = 0
         public var cells = 0
         /// It still reads the payments that were stored before it.

@@ -50,15 +50,15 @@ public struct WebhookStatus: Codable, Equatable, Sendable {
     public var name, url: String
     public var enabled: Bool
     public var createdBy, createdAt, changedBy, changedAt: String
-    /// Differs after each change. Nil from a node of version 0.1.
-    public var version: UInt64?
-    /// Whether two secrets sign. Nil from a node of version 0.1.
-    public var hasNextSecret: Bool?
-    /// "alert", "label" or both. Nil from a node before version 0.3, as is `filter`.
-    public var events: [String]?
-    public var filter: WebhookFilter?
-    /// "json" or "slack". Nil from a node before version 0.4.
-    public var format: String?
+    /// Differs after each change.
+    public var version: UInt64
+    /// Whether two secrets sign.
+    public var hasNextSecret: Bool
+    /// "alert", "label" or both.
+    public var events: [String]
+    public var filter: WebhookFilter
+    /// "json" or "slack".
+    public var format: String
     /// Only for the format "slack".
     public var consoleURL: String?
     /// Everything up to here is delivered or has failed for good.
@@ -71,8 +71,8 @@ public struct WebhookStatus: Codable, Equatable, Sendable {
 
     public init(
         name: String, url: String, enabled: Bool, createdBy: String, createdAt: String, changedBy: String,
-        changedAt: String, version: UInt64?, hasNextSecret: Bool = false, events: [String], filter: WebhookFilter,
-        deliveries: DeliveryChannel
+        changedAt: String, version: UInt64, hasNextSecret: Bool = false, events: [String], filter: WebhookFilter,
+        format: String, deliveries: DeliveryChannel
     ) {
         self.name = name
         self.url = url
@@ -85,6 +85,7 @@ public struct WebhookStatus: Codable, Equatable, Sendable {
         self.hasNextSecret = hasNextSecret
         self.events = events
         self.filter = filter
+        self.format = format
         position = deliveries.position
         failureCount = deliveries.failureCount
         failures = deliveries.failures

@@ -13,7 +13,7 @@ public struct ImportReceipt: Codable, Equatable, Sendable {
     public var logIndex: UInt64 = 0
     /// One for each own field that does not fit its declared type in some line; nil if there is none.
     public var warnings: [InputFault]?
-    /// The import's, by which it can be undone. Nil before version 0.4.
+    /// The import's, by which it can be undone. Nil if a repetition gets a stored answer that lacks it.
     public var name: String?
 
     public init() {}

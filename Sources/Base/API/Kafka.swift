@@ -141,16 +141,19 @@ public struct KafkaReaderStatus: Codable, Equatable, Sendable {
         public var alarms = 0
         /// How often the consumer was replaced.
         public var replacements = 0
-        /// Outcomes and labels that have found their payments. Nodes before version 0.4 send none of these three.
-        public var reports: Int?
+        /// Outcomes and labels that have found their payments.
+        public var reports = 0
         /// Records that were left out on purpose.
-        public var filtered, tombstones: Int?
+        public var filtered = 0
+        public var tombstones = 0
         /// The offsets that the ledger has passed. Each is in one of the next four, in one of the two above, a dead letter
-        /// or a report that waits. Nodes before version 0.5 send none of these five.
-        public var offsets: Int?
-        public var stored, repeated, erased: Int?
+        /// or a report that waits.
+        public var offsets = 0
+        public var stored = 0
+        public var repeated = 0
+        public var erased = 0
         /// Offsets without a record: transaction markers, and records that were aborted or compacted away.
-        public var gaps: Int?
+        public var gaps = 0
 
         public init() {}
     }
@@ -177,8 +180,8 @@ public struct KafkaReaderStatus: Codable, Equatable, Sendable {
     public var otherPartitions: [Partition]?
     /// The sum over `partitions`; nil if it or the backlog is not known.
     public var lag: Int64?
-    /// The node does not lead, and so does not read. Nodes before version 0.4 send neither this nor the next.
-    public var standby: Bool?
+    /// The node does not lead, and so does not read.
+    public var standby = false
     /// Nil until the node has asked the brokers.
     public var backlog: KafkaBacklog?
 

@@ -70,8 +70,8 @@ public struct LabelResults: Codable, Equatable, Sendable {
     }
 
     public var accepted, changed, unchanged, unknown, invalid: Int
-    /// The number of unchanged labels that are `Line.outdated`. Nil from a node before version 0.4.
-    public var outdated: Int?
+    /// The number of unchanged labels that are `Line.outdated`.
+    public var outdated: Int
     /// The labels are committed at or below this index; nil if none was taken.
     public var logIndex: UInt64?
     public var results: [Line]

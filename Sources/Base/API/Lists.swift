@@ -6,14 +6,14 @@ public struct ListSummary: Codable, Equatable, Sendable {
     public var changedAt, changedBy: String
     /// The index of the last change; nil if it is too old to be remembered.
     public var logIndex: UInt64?
-    /// The fields of a payment that entries are compared with. Nil: the node runs version 0.1.
-    public var fields: [String]?
+    /// The fields of a payment that entries are compared with.
+    public var fields: [String]
     /// The entry that was asked for.
     public var entry: ListPage.Entry?
 
     public init(
         name: String, kind: String, description: String, entries: Int, version: UInt64, changedAt: String,
-        changedBy: String, logIndex: UInt64?, fields: [String]? = nil
+        changedBy: String, logIndex: UInt64?, fields: [String]
     ) {
         self.name = name
         self.kind = kind

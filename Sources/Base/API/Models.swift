@@ -41,17 +41,16 @@ public struct ModelSummary: Codable, Equatable, Sendable {
     public var logIndex: UInt64?
     /// Nil for a model that has never scored.
     public var report: Report?
-    /// Nil until the cluster has version 0.4.
+    /// Nil if the cluster has no record of the model's scores.
     public var health: ModelHealth?
-    /// Nodes before version 0.4 send neither this nor the next.
-    public var thresholds: ModelThresholds?
+    public var thresholds: ModelThresholds
     /// Nil unless it has scored in the shadow.
     public var inShadow: ShadowComparison?
 
     public init(
         id: String, name: String, state: State, bytes: Int, createdAt: String, trainedFrom: String?, trainedTo: String?,
         rows: Int, frauds: Int, seeds: [UInt64], metrics: [String: Double], pushedBy: String, pushedAt: String,
-        logIndex: UInt64?, report: Report?
+        logIndex: UInt64?, report: Report?, thresholds: ModelThresholds
     ) {
         self.id = id
         self.name = name
@@ -68,6 +67,7 @@ public struct ModelSummary: Codable, Equatable, Sendable {
         self.pushedAt = pushedAt
         self.logIndex = logIndex
         self.report = report
+        self.thresholds = thresholds
     }
 }
 

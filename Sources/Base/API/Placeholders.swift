@@ -15,13 +15,12 @@ public struct PlaceholderList: Codable, Equatable, Sendable {
         public var values: [String]
     }
 
-    /// False until the upgrade to version 0.4 is finished.
-    public var active: Bool
+    /// Always true.
+    public var active = true
     /// Sorted by field.
     public var placeholders: [Entry]
 
-    public init(_ values: [String: [String]], active: Bool) {
-        self.active = active
+    public init(_ values: [String: [String]]) {
         placeholders = values.map { Entry(field: $0.key, values: $0.value) }.sorted { $0.field < $1.field }
     }
 

@@ -16,8 +16,8 @@ public struct UserProfileAnswer: Codable, Equatable, Sendable {
     public var merchants = 0
     public var devices = 0
     public var knownFrauds = 0
-    /// Transfers to this user that are known as fraud. Nil from a node before version 0.4.
-    public var receivedFrauds: Int?
+    /// Transfers to this user that are known as fraud.
+    public var receivedFrauds = 0
     /// The number of payments that the transformer sees, and a digest of all that it has ever seen.
     public var sequenceLength = 0
     public var sequenceDigest = ""

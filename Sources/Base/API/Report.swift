@@ -14,14 +14,14 @@ public struct MonthlyReport: Codable, Equatable, Sendable {
     /// docs/analyse/report.md defines them.
     public struct Figures: Codable, Equatable, Sendable {
         public var attempts, authorised, losses, chargebacks, flaggedLosses, stopped, stoppedFrauds, reviews: Total
-        /// Nil from a node of version 0.4.
-        public var blocked, stoppedGood, enforcingCost: Total?
+        public var blocked, stoppedGood, enforcingCost: Total
         /// Shares of payments, from 0 to 1. Nil if there is nothing to divide by.
         public var fraudRate, chargebackRate, reviewRate, precision: Double?
 
         public init(
             attempts: Total, authorised: Total, losses: Total, chargebacks: Total, flaggedLosses: Total, stopped: Total,
-            stoppedFrauds: Total, reviews: Total, precision: Double?
+            stoppedFrauds: Total, reviews: Total, blocked: Total, stoppedGood: Total, enforcingCost: Total,
+            precision: Double?
         ) {
             func share(_ part: Total, of all: Total) -> Double? {
                 all.payments > 0 ? Double(part.payments) / Double(all.payments) : nil
@@ -34,6 +34,9 @@ public struct MonthlyReport: Codable, Equatable, Sendable {
             self.stopped = stopped
             self.stoppedFrauds = stoppedFrauds
             self.reviews = reviews
+            self.blocked = blocked
+            self.stoppedGood = stoppedGood
+            self.enforcingCost = enforcingCost
             fraudRate = share(losses, of: authorised)
             chargebackRate = share(chargebacks, of: authorised)
             reviewRate = share(reviews, of: attempts)
@@ -124,9 +127,7 @@ extension MonthlyReport.Figures {
     fileprivate var cells: [String] {
         let totals = [attempts, authorised, losses, chargebacks, flaggedLosses, stopped, stoppedFrauds, reviews]
         let rates = [fraudRate, chargebackRate, reviewRate, precision]
-        func cells(_ total: MonthlyReport.Total?) -> [String] {
-            total.map { ["\($0.payments)", $0.amount] } ?? ["", ""]
-        }
+        func cells(_ total: MonthlyReport.Total) -> [String] { ["\(total.payments)", total.amount] }
         let later = [blocked, stoppedGood, enforcingCost].flatMap(cells)
         return totals.flatMap(cells) + rates.map { $0.map(Self.decimal) ?? "" } + later
     }

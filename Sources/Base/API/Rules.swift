@@ -69,8 +69,8 @@ public struct RuleHistory: Codable, Equatable, Sendable {
 /// The result of validating a rule set.
 public struct RuleValidation: Codable, Equatable, Sendable {
     public var valid = true
-    /// The fields, counters, lists and tables of the rules. Nil from a node of version 0.2.
-    public var declared: [Vocabulary.Word]?
+    /// The fields, counters, lists and tables of the rules.
+    public var declared: [Vocabulary.Word] = []
     public var warnings: [RuleWarning]?
     /// The ids of the active rules that this text lacks.
     public var removedRules: [String]?
@@ -181,14 +181,13 @@ public struct BacktestStatus: Codable, Equatable, Sendable {
         public var rules: [Rule]
         public var days: [Day]
         public var examples: [Example]
-        /// Nil from a node of version 0.2.
-        public var impact: BacktestImpact?
-        /// What the backtest could not try, in sentences. Nil from a node before version 0.4.
-        public var notTried: [String]?
+        public var impact: BacktestImpact
+        /// What the backtest could not try, in sentences.
+        public var notTried: [String] = []
 
         public init(
             fingerprint: String, payments: UInt64, changed: UInt64, overlap: [String: [String: UInt64]],
-            rules: [Rule], days: [Day], examples: [Example]
+            rules: [Rule], days: [Day], examples: [Example], impact: BacktestImpact
         ) {
             self.fingerprint = fingerprint
             self.payments = payments
@@ -197,6 +196,7 @@ public struct BacktestStatus: Codable, Equatable, Sendable {
             self.rules = rules
             self.days = days
             self.examples = examples
+            self.impact = impact
         }
     }
 }

@@ -2404,8 +2404,8 @@ paths:
       operationId: listAlerts
       summary: Lists the payments with the decision review or block. Role viewer.
       description: >-
-        All conditions must hold. After an upgrade `rule`, `merchant`, `merchant_id`, `min_amount` and `currency` are a 409
-        until the upgrade is finished, and then a 503 with the progress until the node has prepared its older alerts.
+        All conditions must hold. After an upgrade `rule`, `merchant`, `merchant_id`, `min_amount` and `currency` are a 503
+        with the progress until the node has prepared its older alerts.
         The expected loss is the score times the amount in euros, also for a blocked payment.
       parameters:
         - name: sort
@@ -2493,7 +2493,7 @@ paths:
       tags: [alerts]
       operationId: getAlertStatistics
       summary: Shows how long alerts wait, which reasons lead to them, and what the analysts decide. Role viewer.
-      description: After an upgrade a 409 or a 503, like the conditions of GET /alerts.
+      description: After an upgrade a 503, like the conditions of GET /alerts.
       parameters:
         - name: days
           in: query
@@ -3780,7 +3780,7 @@ paths:
                   damage: { type: string, description: What the node knows to be wrong with its tables. }
                   audit:
                     type: object
-                    description: Absent until the cluster's upgrade is finished.
+                    description: Absent until the cluster is founded.
                     required: [records, head, faults]
                     properties:
                       records: { type: integer }
@@ -3939,8 +3939,8 @@ paths:
                 type: object
                 required: [from, to]
                 properties:
-                  from: { type: string, examples: ["0.4"] }
-                  to: { type: string, examples: ["0.5"] }
+                  from: { type: string, examples: ["0.5"] }
+                  to: { type: string, examples: ["0.6"] }
                   index: { type: integer, description: The new version counts from this log entry on. }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
@@ -4937,7 +4937,7 @@ components:
       properties:
         version: { type: string, description: Of the program that the node runs., examples: ["0.5"] }
         cluster_version:
-          { type: string, description: The version whose formats the cluster uses., examples: ["0.4"] }
+          { type: string, description: The version whose formats the cluster uses., examples: ["0.5"] }
         cluster_id: { type: string }
         node: { type: integer, description: The node that answers. }
         identity:
@@ -4957,7 +4957,7 @@ components:
           type: array
           items: { $ref: "#/components/schemas/ClusterProblem" }
         cluster_problems:
-          description: What is wrong with the whole cluster, as far as this node knows. Absent before version 0.5.
+          description: What is wrong with the whole cluster, as far as this node knows.
           type: array
           items: { $ref: "#/components/schemas/ClusterProblem" }
         repair: { $ref: "#/components/schemas/Repair" }

@@ -13,7 +13,7 @@ public struct StreamConfiguration: Sendable, Equatable {
     public var connection: KafkaConnection
     /// The nodes read payments from this topic, and the gateway writes them there.
     public var topic: String
-    /// Further topics, and how `topic` is read if it has another form than the API's. They need version 0.4.
+    /// Further topics, and how `topic` is read if it has another form than the API's.
     public var sources: [TopicSource] = []
     public var schemas = SchemaCatalog()
     /// Gets the ledger's offsets, for other tools to display.

@@ -84,7 +84,7 @@ enum NodeMetrics {
             } else {
                 offset.set(Int64(0))
             }
-            let problems = (status.problems ?? []) + (status.clusterProblems ?? [])
+            let problems = (status.problems ?? []) + status.clusterProblems
             for kind in ClusterStatus.Problem.Kind.allCases.map(\.rawValue) {
                 let isThere = problems.contains { $0.kind == kind }
                 registry.gauge("redoubt_problem", [("kind", kind)]).set(Int64(isThere ? 1 : 0))

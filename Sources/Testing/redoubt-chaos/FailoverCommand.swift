@@ -18,10 +18,7 @@ struct FailoverCommand: AsyncParsableCommand {
     @Option(name: .long, help: "One kind. May be repeated. Default: all.")
     var only: [FailoverKind] = []
 
-    @Flag(name: .long, help: "Post bare payments, not a business's with outcomes. Programs before 0.3 need it.")
-    var bare = false
-
-    @Option(name: .long, help: "Decides the bare payments.")
+    @Option(name: .long, help: "Decides the random choices of the faults.")
     var seed: UInt64 = 1
 
     @Option(name: .long, help: "The directory for failover.json and failover.html.")
@@ -47,7 +44,7 @@ struct FailoverCommand: AsyncParsableCommand {
             kinds.removeAll(where: \.needsNetwork)
         }
         let isQuiet = json
-        let run = FailoverRun(kinds, rounds: rounds, isBare: bare, settings: settings, seed: seed) { line in
+        let run = FailoverRun(kinds, rounds: rounds, settings: settings, seed: seed) { line in
             if !isQuiet { say(line) }
         }
         let samples = try await run.perform()

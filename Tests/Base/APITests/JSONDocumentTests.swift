@@ -30,8 +30,8 @@ struct `A document` {
         try check(
             BacktestStatus.Report(
                 fingerprint: "", payments: 1, changed: 0, overlap: ["approve": ["a_Key": 1]], rules: [], days: [],
-                examples: []),
-            #"{"changed":0,"days":[],"examples":[],"fingerprint":"","overlap":{"approve":{"a_Key":1}},"payments":1,"rules":[]}"#
+                examples: [], impact: BacktestImpact(days: 1, alertsBefore: 0, alertsAfter: 0, groups: [])),
+            #"{"changed":0,"days":[],"examples":[],"fingerprint":"","impact":{"alerts_after":0,"alerts_before":0,"days":1,"groups":[]},"not_tried":[],"overlap":{"approve":{"a_Key":1}},"payments":1,"rules":[]}"#
         )
     }
 }

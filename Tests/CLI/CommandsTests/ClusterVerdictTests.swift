@@ -5,11 +5,12 @@ import Testing
 
 @Suite struct `The status begins with a verdict` {
     private func node(
-        _ number: UInt64, own: [ClusterStatus.Problem]? = nil, cluster: [ClusterStatus.Problem]? = [],
+        _ number: UInt64, own: [ClusterStatus.Problem]? = nil, cluster: [ClusterStatus.Problem] = [],
         isReady: Bool = true
     ) -> NodeObservation {
         var status = ClusterStatus(
-            clusterID: "test", node: number, leader: 1, term: 1, firstIndex: 1, lastIndex: 1, commitIndex: 1,
+            version: "0.5", clusterVersion: "0.5", clusterID: "test", node: number, leader: 1, term: 1, firstIndex: 1,
+            lastIndex: 1, commitIndex: 1,
             foldedIndex: 1, appliedIndex: 1, flushedIndex: 1, logBytes: 0, postgres: .init(state: .connected),
             membership: .init(voters: [1, 2], outgoing: [], learners: [], index: 0, committed: true), members: [])
         status.problems = own
@@ -49,7 +50,6 @@ import Testing
         let silent = NodeObservation(
             endpoint: endpoint(2), report: .failure(.malformed(endpoint(2), "")), isReady: false)
         #expect(verdict(silent)[0] == "UNKNOWN: no node gives its status.")
-        #expect(verdict(node(1, cluster: nil))[0].hasPrefix("UNKNOWN"))
         #expect(verdict(node(1), silent)[1].contains("gives no status"))
         #expect(verdict(node(1), node(2, isReady: false))[1] == "- Node 2: it is not ready.")
     }

@@ -1,4 +1,5 @@
 import API
+import Basics
 import ClientCommands
 import Foundation
 import HTTPSClient
@@ -16,7 +17,8 @@ struct MembershipGoalTests {
             "commit_index":\(commit),"applied_index":\(commit),"first_index":1,"last_index":\(commit),
             "folded_index":\(commit),"flushed_index":\(commit),"log_bytes":0,"postgres":{"state":"connected"},
             "membership":{"voters":\(voters),"outgoing":\(outgoing),"learners":\(learners),"index":9,
-            "committed":\(committed)},"members":[\(members)]}
+            "committed":\(committed)},"version":"0.5","cluster_version":"0.5","cluster_problems":[],
+            "members":[\(members)]}
             """
         return try JSONDocument.decode(ClusterStatus.self, from: text.utf8)
     }
@@ -125,18 +127,17 @@ struct MembershipGoalTests {
     @Test(
         "The status has a note while an upgrade is not finished",
         arguments: [
-            ([nil, nil], nil, nil), (["0.2", "0.2"], "0.2", nil),
-            (["0.2", nil], "0.1", "node 1 runs 0.2, node 2 runs 0.1"),
-            (["0.2", "0.2"], "0.1", "`redoubt cluster upgrade finish`"),
-        ] as [([String?], String?, String?)])
-    func upgrade(versions: [String?], clusterVersion: String?, words: String?) throws {
+            (["0.6", "0.6"], "0.6", nil), (["0.6", "0.5"], "0.5", "node 1 runs 0.6, node 2 runs 0.5"),
+            (["0.6", "0.6"], "0.5", "`redoubt cluster upgrade finish`"),
+        ] as [([String], String, String?)])
+    func upgrade(versions: [String], clusterVersion: String, words: String?) throws {
         let endpoint = try #require(HTTPSEndpoint("https://n1:8441"))
         let observations = try versions.enumerated().map { place, version in
             var status = try report(
                 node: place + 1, voters: [1, 2],
                 members: [member(1, "leader"), member(2, "voter")].joined(separator: ","))
             status.version = version
-            status.clusterVersion = version == nil ? nil : clusterVersion
+            status.clusterVersion = clusterVersion
             return NodeObservation(endpoint: endpoint, report: .success(status), isReady: true)
         }
         let notes = ClusterSummary(observations).text.components(separatedBy: "\n").filter { $0.contains("formats of") }
@@ -146,7 +147,7 @@ struct MembershipGoalTests {
 
     @Test func `A node that has applied nothing says nothing of the cluster's version`() throws {
         let endpoint = try #require(HTTPSEndpoint("https://n1:8441"))
-        let observations = try [(1, "0.1", 0), (2, "0.5", 7)].map { node, version, folded in
+        let observations = try [(1, "\(ClusterVersion.initial)", 0), (2, "0.5", 7)].map { node, version, folded in
             var status = try report(
                 node: node, voters: [1, 2], members: [member(1, "voter"), member(2, "leader")].joined(separator: ","))
             status.version = "0.5"

@@ -12,7 +12,7 @@ import Testing
         }.sorted()
     }
 
-    @Test func `have the fields of version 0.1.0`() throws {
+    @Test func `have the released fields`() throws {
         let added = ["half_load_p99_ms", "half_load_spread", "scoring"]
         #expect(
             try Self.names(ReplayResult()) == [

@@ -89,7 +89,7 @@ struct AdministrationTests {
         try await TestGateway.run { gateway in
             let response = try await gateway.request("POST", "/cluster/upgrade/finish")
             #expect(response.status == 200)
-            #expect(response.text == #"{"from":"0.1","index":7,"to":"0.2"}"#)
+            #expect(response.text == #"{"from":"0.5","index":7,"to":"0.6"}"#)
             guard case .finishUpgrade(let author)? = operations(gateway).first else {
                 Issue.record("\(operations(gateway))")
                 return
@@ -190,7 +190,7 @@ struct AdministrationTests {
 
     /// Nodes of different versions pass them on to each other during an upgrade.
     @Test(
-        "The JSON of operations is that of version 0.1.0",
+        "The JSON of operations is that of version 0.5.0",
         arguments: [
             (ClusterOperation.remove(number: 3), #"{"remove":{"number":3}}"#),
             (.transfer(to: 2), #"{"transfer":{"to":2}}"#),

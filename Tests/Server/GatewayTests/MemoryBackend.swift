@@ -147,7 +147,7 @@ final class MemoryBackend: GatewayBackend {
 
     var status: ClusterStatus {
         ClusterStatus(
-            clusterID: "test", node: 1,
+            version: "0.6", clusterVersion: "0.5", clusterID: "test", node: 1,
             identity: .init(number: 1, life: 0x1A2B, boot: 3, state: .member, reason: "the data directory was empty"),
             maintenance: true, leader: 2, term: 3, firstIndex: 1, lastIndex: 9, commitIndex: 8, foldedIndex: 8,
             appliedIndex: 7, flushedIndex: 6, logBytes: 4096, postgres: .init(state: .connected),
@@ -177,7 +177,7 @@ final class MemoryBackend: GatewayBackend {
             .membership(
                 MembershipReceipt(index: 12, voters: [1, 2, 3], learners: [4], isFinal: state.isMembershipFinal))
         case .transfer(let number): .transfer(TransferReceipt(from: 1, to: number ?? 2, term: 8, pauseMs: 3.25))
-        case .finishUpgrade: .upgrade(UpgradeReceipt(from: "0.1", to: "0.2", index: 7))
+        case .finishUpgrade: .upgrade(UpgradeReceipt(from: "0.5", to: "0.6", index: 7))
         case .maintenance(let isOn): .maintenance(MaintenanceReceipt(maintenance: isOn, leader: nil))
         case .repair: .repair(RepairStatus())
         }

@@ -51,7 +51,7 @@ struct PipelineRouteTests {
             #expect(
                 reader.keys.sorted() == [
                     "cluster_id", "counters", "group", "held_bytes", "held_records", "partitions", "paused",
-                    "queued_bytes", "queued_records", "state", "topic", "trouble",
+                    "queued_bytes", "queued_records", "standby", "state", "topic", "trouble",
                 ])
             #expect(reader["held_records"] as? Int == 4)
             #expect((reader["counters"] as? [String: Int])?["dead_letters"] == 5)

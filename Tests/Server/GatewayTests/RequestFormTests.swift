@@ -41,7 +41,7 @@ struct RequestFormTests {
         let bodies = [
             ("gzip", try await Self.gzip(payment)), ("X-GZIP", try await Self.gzip(payment)),
             ("deflate", Self.zlib(payment)), ("deflate", Self.deflate(payment)), ("identity", payment),
-            // A mistake that version 0.1.0 took.
+            // A common mistake.
             ("UTF-8", payment),
         ]
         let zippedBatch = try await Self.gzip(batch)
@@ -158,7 +158,7 @@ struct RequestFormTests {
         }
     }
 
-    @Test("The quotes of an Idempotency-Key are part of it, as they were in version 0.1.0")
+    @Test("The quotes of an Idempotency-Key are part of it")
     func quotedKeys() async throws {
         try await TestGateway.run(on: .own) { gateway in
             for key in ["k", "\"k\""] {

@@ -52,7 +52,7 @@ import Testing
         try await send(0..<30)
         let worker = try brokers.makeWorker(ledger)
         try await eventually { worker.report.backlog?.records == 30 && worker.report.backlog?.oldestSeconds ?? 0 >= 1 }
-        #expect(ledger.count == 0 && worker.report.standby == true && worker.report.state == .running)
+        #expect(ledger.count == 0 && worker.report.standby && worker.report.state == .running)
         ledger.lead(true)
         try await eventually { worker.report.backlog?.records == 0 && worker.report.backlog?.oldestSeconds == 0 }
         #expect(worker.report.backlog?.problem == nil)

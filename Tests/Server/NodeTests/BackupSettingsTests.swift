@@ -19,7 +19,6 @@ import Testing
         for job in [BackupProgress.Job.full, .test] {
             progress.make(.succeeded(job, chain: 1, index: 3), timeMicroseconds: logTime)
             #expect(settings.isDue(job, progress, nowMicroseconds: midnight))
-            #expect(!settings.isDue(job, progress, nowMicroseconds: midnight + minute, ownSuccess: midnight))
             progress.make(
                 .completed(job, chain: 1, index: 4, clockMicroseconds: midnight, lacksWitness: job == .full),
                 timeMicroseconds: logTime)

@@ -95,7 +95,7 @@ import Testing
         for user in ["ada", "bo"] { try await pay(10, by: user) }
         _ = try await node.coordinator.privacy.erase("bo", author: "ada") { [] }
         try await pay(10)
-        let sentences = try await backtest("rules: []").notTried ?? []
+        let sentences = try await backtest("rules: []").notTried
         #expect(sentences.count == 1 && sentences[0].hasPrefix("1 of 2 payments were decided before an erasure"))
     }
 

@@ -9,7 +9,6 @@ import Services
 import TestSupport
 import Testing
 
-/// A node of version 0.1 may be there until an upgrade is finished.
 @Suite(.serialized, .timeLimit(.minutes(5))) struct `Until an upgrade is finished` {
     private let long = String(repeating: "ร", count: 200)
 

@@ -44,6 +44,6 @@ class Leader(MockTest):
         self.leader = 7
         self.assertEqual(self.visited(self.client(self.reply), 5), [0, 1, 2, 0, 0])
 
-    def test_it_stays_with_older_nodes_or_when_asked(self) -> None:
+    def test_it_stays_when_no_leader_is_named_or_when_asked(self) -> None:
         self.assertEqual(self.visited(self.client(answer(STORED)), 3), [0, 0, 0])
         self.assertEqual(self.visited(self.client(self.reply, prefer_leader=False), 3), [0, 0, 0])

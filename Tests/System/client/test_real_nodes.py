@@ -125,7 +125,7 @@ class RealNodes(ClusterTest):
         check_analysts(self, self.nodes, self.client)
 
     def signers(self, secrets: dict[str, str]) -> tuple[list[str], list[str]]:
-        """The secrets that sign an alert now: for the library of Standard Webhooks, and in the header of 0.1."""
+        """The secrets that sign an alert now: for the library of Standard Webhooks, and in Redoubt-Signature."""
         wanted = self.client.payments.submit(payment(merchant="kiosk"))
         while (delivery := self.deliveries.get(timeout=60))[1]["webhook-id"] != wanted:
             pass

@@ -1,9 +1,8 @@
-"""The client's check of webhooks, against the library of Standard Webhooks and the header of version 0.1."""
+"""The client's check of webhooks, against the library of Standard Webhooks."""
 
 from __future__ import annotations
 
 import base64
-import hmac
 import importlib
 import json
 import time
@@ -25,26 +24,17 @@ def standard(secret: str, age: int = 0) -> dict[str, str]:
     return {"Webhook-Id": ID, "webhook-timestamp": str(moment), "WEBHOOK-SIGNATURE": f"v1a,AAAA v1,AAAA {signature}"}
 
 
-def released(secret: str, age: int = 0) -> dict[str, str]:
-    moment = int(time.time()) - age
-    return {
-        "Redoubt-Signature": f"t={moment},v1={hmac.digest(secret.encode(), b'%d.' % moment + BODY, 'sha256').hex()}"
-    }
-
-
 class Signatures(unittest.TestCase):
     def test_any_of_the_secrets_will_do(self) -> None:
-        for sign in (standard, released):
-            for secret in (SECRET, SECRET.rstrip("="), OTHER):
-                event = redoubt.verify_webhook(BODY, sign(secret), ["another secret", secret])
-                self.assertEqual((event.id, event.alert and event.alert.transaction.user_id), (ID, "ada"))
+        for secret in (SECRET, SECRET.rstrip("="), OTHER):
+            event = redoubt.verify_webhook(BODY, standard(secret), ["another secret", secret])
+            self.assertEqual((event.id, event.alert and event.alert.transaction.user_id), (ID, "ada"))
 
     def test_everything_else_is_refused(self) -> None:
-        for sign in (standard, released):
-            good = sign(SECRET)
-            wrong = [{}, sign(OTHER), sign(SECRET, 400), sign(SECRET, -400)]
-            wrong += [good | {name: value} for name in good for value in ("", "é,=", "1", good[name] + "0")]
-            for headers in wrong:
-                self.assertRaises(redoubt.SignatureError, redoubt.verify_webhook, BODY, headers, SECRET)
-            self.assertRaises(redoubt.SignatureError, redoubt.verify_webhook, BODY + b" ", good, SECRET)
-        self.assertRaises(ValueError, redoubt.verify_webhook, BODY, released(""), "")
+        good = standard(SECRET)
+        wrong = [{}, standard(OTHER), standard(SECRET, 400), standard(SECRET, -400)]
+        wrong += [good | {name: value} for name in good for value in ("", "é,=", "1", good[name] + "0")]
+        for headers in wrong:
+            self.assertRaises(redoubt.SignatureError, redoubt.verify_webhook, BODY, headers, SECRET)
+        self.assertRaises(redoubt.SignatureError, redoubt.verify_webhook, BODY + b" ", good, SECRET)
+        self.assertRaises(ValueError, redoubt.verify_webhook, BODY, good, "")

@@ -100,7 +100,7 @@ export const allowances = cluster => ({
 export const labels = cluster => ({
   async add(id, label, options = {}) {
     const request = change('POST', `${paymentPath(id)}/label`, options)
-    // Labels go by the application's token only if there is no other, since nodes before 0.3 refuse it.
+    // Labels go by the application's token only if there is no other, so that they carry the other's subject.
     return cluster.call({ ...request, body: encode(label), isIngest: cluster.hasOnlyIngestToken }, options)
   },
 

@@ -48,9 +48,6 @@ export class Routing {
     if (number) {
       this.#numbers.set(node, number)
       this.#avoidedUntil.delete(node)
-    } else {
-      // An older version, which may be upgraded later.
-      this.#avoidedUntil.set(node, performance.now() + AVOID_MS)
     }
   }
 

@@ -81,7 +81,7 @@ extension AlertBudgetAnswer: CommandResult {
         }
         if let changedBy, let changedAt { lines[0] += ", set by \(changedBy) at \(changedAt)" }
         if let lastDay {
-            switch ranking.flatMap({ AlertRanking(name: $0) }) {
+            switch AlertRanking(name: ranking) {
             case .expectedLoss: lines.append("ranked by expected loss: probability times amount")
             case .probability:
                 lines.append(
@@ -91,10 +91,8 @@ extension AlertBudgetAnswer: CommandResult {
             lines.append(
                 "last 24 hours: \(lastDay.payments) payments; \(lastDay.chosen) alerts within the budget, "
                     + "\(lastDay.ruled) by rules that decide, \(lastDay.blocked) blocked")
-            if let clear = lastDay.clear, let heldBack = lastDay.heldBack {
-                lines.append("\(clear) clear cases went to review on top of the budget")
-                lines.append("\(heldBack) doubtful payments were held back from review and approved (no_budget)")
-            }
+            lines.append("\(lastDay.clear) clear cases went to review on top of the budget")
+            lines.append("\(lastDay.heldBack) doubtful payments were held back from review and approved (no_budget)")
         }
         return lines.joined(separator: "\n")
     }

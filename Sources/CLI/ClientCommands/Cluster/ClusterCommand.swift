@@ -78,9 +78,7 @@ package struct ClusterSummary: CommandResult {
         membership = latest?.membership
         members = observations.map { Member($0, highestCommitIndex: commitIndex) }
         // A node that has applied nothing does not know the cluster's version yet.
-        let informed =
-            reports.first { $0.foldedIndex > 0 && $0.clusterVersion != nil } ?? reports.first { $0.foldedIndex > 0 }
-        let used = informed.map { $0.clusterVersion ?? Self.silentVersion }
+        let used = reports.first { $0.foldedIndex > 0 }?.clusterVersion
         clusterVersion = used
         notesOfProblems = reports.flatMap { report in
             (report.problems ?? []).map { "Node \(report.node): \($0.detail)." }
@@ -106,13 +104,10 @@ package struct ClusterSummary: CommandResult {
         return lines.joined(separator: "\n")
     }
 
-    /// The version of nodes that do not report one.
-    static let silentVersion = "0.1"
-
     /// About an upgrade that is under way.
     private static func upgradeNotes(_ reports: [ClusterStatus], clusterVersion: String?) -> [String] {
         guard let used = clusterVersion else { return [] }
-        let versions = reports.map { $0.version ?? silentVersion }
+        let versions = reports.map(\.version)
         guard let version = versions.first(where: { $0 != used }) else { return [] }
         guard versions.allSatisfy({ $0 == version }) else {
             let list = zip(reports, versions).map { "node \($0.node) runs \($1)" }.joined(separator: ", ")
@@ -162,7 +157,7 @@ extension ClusterSummary.Member {
         url = observation.endpoint.description
         node = status?.node
         life = status?.identity?.life
-        version = status.map { $0.version ?? ClusterSummary.silentVersion }
+        version = status?.version
         role =
             status.map { status in
                 status.members.first { $0.id == status.node }?.role.rawValue ?? "no member"

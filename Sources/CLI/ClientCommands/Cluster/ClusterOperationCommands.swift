@@ -111,14 +111,14 @@ package struct ClusterUpgradeFinishCommand: AdministrationCommand {
         // A leader with the older program would answer that nothing is left to finish.
         let reports = await cluster.reports()
         func rank(_ report: ClusterStatus) -> Int {
-            ClusterVersion.allCases.firstIndex { "\($0)" == report.version ?? ClusterSummary.silentVersion } ?? .max
+            ClusterVersion.allCases.firstIndex { "\($0)" == report.version } ?? .max
         }
         if let old = reports.min(by: { rank($0) < rank($1) }),
-            old.version == nil || reports.contains(where: { rank($0) > rank(old) })
+            reports.contains(where: { rank($0) > rank(old) })
         {
             throw AdministrationFailure.refused(
                 node: "node \(old.node)", status: 409, code: "upgrade-under-way",
-                text: "it runs \(old.version ?? ClusterSummary.silentVersion): upgrade it first")
+                text: "it runs \(old.version): upgrade it first")
         }
         return try await cluster.send(.finishUpgrade)
     }

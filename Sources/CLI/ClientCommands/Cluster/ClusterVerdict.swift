@@ -11,21 +11,20 @@ struct ClusterVerdict {
         /// Nil for a problem of the whole cluster.
         let node: UInt64?
         let kind, detail: String
-        let nextStep: String?
+        let nextStep: String
         let endsProtection: Bool
     }
 
     let kind: Kind
     /// Findings that end the protection come first.
     let findings: [Finding]
-    private let hasAnswer: Bool
 
     init(_ observations: [NodeObservation]) {
         let reports = observations.compactMap(\.status)
         var found = (reports.latest?.clusterProblems ?? []).map { Finding($0, at: nil) }
         for report in reports {
             // Unlike the others of the cluster, this one comes from a node's own configuration.
-            let lacks = (report.clusterProblems ?? []).filter { problem in
+            let lacks = report.clusterProblems.filter { problem in
                 problem.kind == ClusterStatus.Problem.Kind.noBackup.rawValue
                     && !found.contains { $0.kind == problem.kind }
             }
@@ -33,11 +32,10 @@ struct ClusterVerdict {
         }
         found += observations.compactMap { Finding(lackOfService: $0, latest: reports.latest) }
         findings = found.filter(\.endsProtection) + found.filter { !$0.endsProtection }
-        hasAnswer = !reports.isEmpty
         if findings.contains(where: \.endsProtection) {
             kind = .unprotected
         } else {
-            kind = reports.latest?.clusterProblems == nil ? .unknown : .protected
+            kind = reports.isEmpty ? .unknown : .protected
         }
     }
 
@@ -47,7 +45,6 @@ struct ClusterVerdict {
             switch kind {
             case .protected: findings.isEmpty ? "Protected, with no problems." : "Protected, with \(count):"
             case .unprotected: "NOT PROTECTED, with \(count):"
-            case .unknown where hasAnswer: "UNKNOWN: a node before version 0.5 does not say whether it protects."
             case .unknown: "UNKNOWN: no node gives its status."
             }
         return ([headline] + findings.map(\.text)).joined(separator: "\n")
@@ -58,14 +55,14 @@ extension ClusterVerdict.Finding {
     fileprivate init(_ problem: ClusterStatus.Problem, at node: UInt64?) {
         self.init(
             node: node, kind: problem.kind, detail: problem.detail, nextStep: problem.nextStep,
-            endsProtection: problem.endsProtection == true)
+            endsProtection: problem.endsProtection)
     }
 
     /// For a node that does not answer or is not ready, unless an operator has chosen that or another problem explains it.
     fileprivate init?(lackOfService observation: NodeObservation, latest: ClusterStatus?) {
         guard let status = observation.status else {
             let member = latest?.members.first { $0.url.flatMap { HTTPSEndpoint($0) } == observation.endpoint }
-            guard member?.reachable != false || latest?.clusterProblems == nil else { return nil }
+            guard member?.reachable != false else { return nil }
             var step = "Start that node, or check the address and the certificate authority. The error is below."
             if case .failure(.refused(_, let status, _)) = observation.report, [401, 403].contains(status) {
                 step = "It refuses your token. Use a valid one with the role viewer or higher."
@@ -88,7 +85,7 @@ extension ClusterVerdict.Finding {
     fileprivate var text: String {
         let words = node.map { "Node \($0): \(detail)" } ?? (kind == "no_answer" ? detail : detail.capitalisedFirst)
         return "- \(words)\(words.last == "." || words.last == "?" ? "" : ".")"
-            + (nextStep.map { "\n  Next: \($0)" } ?? "")
+            + "\n  Next: \(nextStep)"
     }
 }
 

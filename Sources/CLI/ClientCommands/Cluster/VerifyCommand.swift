@@ -140,7 +140,7 @@ package struct VerificationResult: CommandResult {
     }
 }
 
-/// The answer of a node that has no digest yet. Before version 0.4 it lacks this field.
+/// The answer of a node that has no digest yet.
 private struct PendingDigest: Decodable {
     let working: Bool
 }

@@ -20,13 +20,7 @@ struct ConsoleCommand: AsyncParsableCommand {
     func validate() throws { try check("--port", port, in: 0...65_535) }
 
     func run() async throws {
-        var cluster = try cluster.client()
-        // Nodes of version 0.1 have no console.
-        for node in cluster.endpoints.dropLast() {
-            guard let _: ConsoleSession = try? await cluster.send(.consoleSession, to: node) else { continue }
-            cluster = cluster.asking(first: [node])
-            break
-        }
+        let cluster = try cluster.client()
         do {
             let session: ConsoleSession = try await cluster.send(.consoleSession)
             let proxy = ConsoleProxy(client: cluster.client, nodes: cluster.endpoints, token: cluster.token)

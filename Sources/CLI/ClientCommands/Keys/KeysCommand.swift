@@ -34,8 +34,8 @@ struct KeysAddCommand: ParsableCommand {
         commandName: "add",
         abstract: "Add a random encryption key to a key file, and print its id.",
         discussion: """
-            The first call gives the searchable hashes a key of their own in the file. Version 0.1 can't read such a \
-            file, so finish the upgrade first. Keep a copy of the new file before you activate the key.
+            The first call gives the searchable hashes a key of their own in the file. Keep a copy of the new file \
+            before you activate the key.
             """)
 
     @Argument(help: "The file that sealing_key names.")

@@ -135,7 +135,7 @@ extension LabelResults {
         accepted += later.accepted
         changed += later.changed
         unchanged += later.unchanged
-        outdated = (outdated ?? 0) + later.outdatedCount
+        outdated += later.outdated
         unknown += later.unknown
         invalid += later.invalid
         logIndex = later.logIndex ?? logIndex
@@ -158,7 +158,6 @@ extension LabelResults: CommandResult {
     private static let shownLines = 20
 
     package var isFailure: Bool { refused > 0 }
-    fileprivate var outdatedCount: Int { outdated ?? results.count { $0.outdated == true } }
 
     fileprivate var shownFaults: [Line] {
         Array(results.filter { $0.status == .invalid || $0.status == .unknownTransaction }.prefix(Self.shownLines))
@@ -172,9 +171,9 @@ extension LabelResults: CommandResult {
         }
         if refused > Self.shownLines { lines.append("… and \(refused - Self.shownLines) more") }
         lines.append(
-            "\(accepted) new, \(changed) changed, \(unchanged - outdatedCount) as they were, "
+            "\(accepted) new, \(changed) changed, \(unchanged - outdated) as they were, "
                 + "\(unknown) of unknown transactions, \(invalid) invalid.")
-        if outdatedCount > 0 { lines.append("\(outdatedCount) left out, because the opposite label is newer.") }
+        if outdated > 0 { lines.append("\(outdated) left out, because the opposite label is newer.") }
         return lines.joined(separator: "\n")
     }
 }

@@ -141,10 +141,7 @@ struct ModelRollbackCommand: AdministrationCommand {
 
     func answer(from cluster: ClusterClient) async throws -> ChangeResult {
         let models: ModelCollection = try await cluster.send(.models)
-        // Nodes of version 0.1 send only the history.
-        let latest = models.history.first { $0.role == "active" }
-        let previous = models.previous ?? (latest?.rollback == false ? latest?.previous : nil)
-        guard previous != nil || rulesAlone else {
+        guard models.previous != nil || rulesAlone else {
             throw CommandFailure(
                 models.active == nil
                     ? "No model is active. `redoubt model activate` activates one."
@@ -288,7 +285,7 @@ extension ModelComparison: CommandResult {
             row(name, { $0.metrics[name]?.rounded(places: 4) }, difference[name])
         }
         for (name, path) in ModelThresholds.names {
-            row(name, { $0.thresholds.map { Double($0[keyPath: path]).rounded(places: 4) } })
+            row(name, { Double($0.thresholds[keyPath: path]).rounded(places: 4) })
         }
         row("scored here", { $0.report?.scored })
         row("precision here", { $0.report?.precision?.rounded(places: 4) }, difference["live_precision"])

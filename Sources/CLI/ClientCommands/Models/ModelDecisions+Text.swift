@@ -13,7 +13,8 @@ extension ModelCollection {
     /// For the models in use.
     var thresholdLines: [String] {
         models.compactMap { model in
-            guard model.state != .stored, let thresholds = model.thresholds else { return nil }
+            guard model.state != .stored else { return nil }
+            let thresholds = model.thresholds
             let parts = ModelThresholds.names.map { "\($0) \(Double(thresholds[keyPath: $1]).rounded(places: 4))" }
             return "Thresholds of the \(model.state.rawValue) model: " + parts.joined(separator: ", ")
         }
@@ -23,7 +24,7 @@ extension ModelCollection {
 extension ModelComparison {
     var decisionsText: String {
         b.decisionsText(beside: a) ?? a.decisionsText(beside: b)
-            ?? "Decisions are compared once one of the two has scored in the other's shadow, in a cluster of version 0.4."
+            ?? "Decisions are compared once one of the two has scored in the other's shadow."
     }
 }
 

@@ -89,9 +89,7 @@ extension PlaceholderReceipt: CommandResult {
 extension PlaceholderList: CommandResult {
     package var text: String {
         var lines = placeholders.map { "\($0.field): \($0.values.joined(separator: ", "))" }
-        if !active {
-            lines.append("The list applies after `redoubt cluster upgrade finish`.")
-        } else if valuesByField["user_id"]?.isEmpty == true {
+        if valuesByField["user_id"]?.isEmpty == true {
             lines.append("0 and guest are customers here. `redoubt placeholders reset user_id` makes them guests.")
         }
         return lines.joined(separator: "\n")

@@ -60,12 +60,10 @@ extension MonthlyReport: CommandResult {
         ]
         lines += ["", monthTable]
         if total.provisional { lines.append("* Chargebacks are still coming, so losses and precision may still rise.") }
-        if let good = total.figures.stoppedGood, let cost = total.figures.enforcingCost {
-            lines += [
-                "", "Good money stopped: \(good.amount), by blocks that were found legitimate.",
-                "Enforcing would cost: \(cost.amount), by blocks that went through and are no known fraud.",
-            ]
-        }
+        lines += [
+            "", "Good money stopped: \(total.figures.stoppedGood.amount), by blocks that were found legitimate.",
+            "Enforcing would cost: \(total.figures.enforcingCost.amount), by blocks that went through and are no known fraud.",
+        ]
         if total.model != nil || !total.rules.isEmpty { lines += ["", ruleTable] }
         return lines.joined(separator: "\n")
     }
@@ -96,8 +94,8 @@ extension MonthlyReport: CommandResult {
                 let figures = part.figures
                 return [
                     part.id, figures.attempts.payments, figures.stopped.amount, figures.reviews.payments,
-                    figures.losses.amount, Self.percent(figures.precision), figures.stoppedGood?.amount,
-                    figures.enforcingCost?.amount,
+                    figures.losses.amount, Self.percent(figures.precision), figures.stoppedGood.amount,
+                    figures.enforcingCost.amount,
                 ]
             })
     }

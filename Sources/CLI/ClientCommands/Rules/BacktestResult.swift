@@ -19,7 +19,7 @@ struct BacktestResult: CommandResult {
             return
         }
         var parts = [status.text]
-        for one in status.report?.impact?.groups ?? [] where isForPeople && one.payments > 0 {
+        for one in status.report?.impact.groups ?? [] where isForPeople && one.payments > 0 {
             // What a rule in shadow would do is no part of the whole change.
             guard ["stopped", "released"].contains(one.effect), one.mode != "live" else { continue }
             let table = try await list(one.id).text(atMost: Self.shownPayments)

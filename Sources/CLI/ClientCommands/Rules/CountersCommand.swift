@@ -22,7 +22,7 @@ extension CounterList: CommandResult {
 
 extension CounterList.Counter {
     fileprivate var title: String {
-        if onlyForModels == true, let models { return "\(name) (for model \(models.joined(separator: " and ")))" }
+        if onlyForModels { return "\(name) (for model \(models.joined(separator: " and ")))" }
         return builtIn ? "\(name) (built in)" : name
     }
 

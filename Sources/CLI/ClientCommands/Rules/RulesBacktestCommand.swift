@@ -95,7 +95,6 @@ package struct RulesBacktestCommand: AsyncParsableCommand {
 }
 
 extension BacktestStatus: CommandResult {
-    private static let shownExamples = 10
 
     package var text: String {
         let headline =
@@ -110,10 +109,9 @@ extension BacktestStatus: CommandResult {
             report.changed == 0
             ? "All \(report.payments) payments are decided as they were."
             : "\(report.changed) of \(report.payments) payments are decided otherwise."
-        let impact = report.impact?.paragraphs ?? []
-        var paragraphs = [headline, changes] + Self.tables(report) + impact
-        if let gaps = report.notTried, !gaps.isEmpty {
-            paragraphs.append((["What this backtest could not try:"] + gaps).joined(separator: "\n  "))
+        var paragraphs = [headline, changes] + Self.tables(report) + report.impact.paragraphs
+        if !report.notTried.isEmpty {
+            paragraphs.append((["What this backtest could not try:"] + report.notTried).joined(separator: "\n  "))
         }
         return paragraphs.joined(separator: "\n\n")
     }
@@ -142,13 +140,6 @@ extension BacktestStatus: CommandResult {
                 let hits: UInt64 = days.flatMap(\.hits.values).reduce(0, +)
                 return [period, "\(payments)"] + cells(byDecision) + ["\(hits)"]
             })
-        let examples = TextTable.text(
-            ["TRANSACTION", "STORED", "NOW", "RULES"],
-            report.examples.prefix(shownExamples).map {
-                [$0.transactionID, $0.stored, $0.candidate, $0.fired.joined(separator: " ")]
-            })
-        // A node of version 0.2 has no other list of payments.
-        let hasExamples = report.impact == nil && !report.examples.isEmpty
-        return [overlap, hits] + (report.days.isEmpty ? [] : [days]) + (hasExamples ? [examples] : [])
+        return [overlap, hits] + (report.days.isEmpty ? [] : [days])
     }
 }

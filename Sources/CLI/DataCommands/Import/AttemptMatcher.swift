@@ -93,7 +93,7 @@ struct AttemptMatcher {
         return [row.contradicts(stored) ? 1 : 0, row.payment.isPaid ? 0 : 1, abs(row.payment.microseconds - time)]
     }
 
-    /// Asks with one line for each id, which nodes of version 0.3 understand too.
+    /// Asks with one line for each id.
     private func lookUp(_ rows: inout [PlannedRow], _ ask: Ask) async throws {
         let questions: [(row: Int, name: String)] = rows.indices.flatMap { index in
             let names = rows[index].payment.attempt.names

@@ -18,7 +18,7 @@ struct ImportResult: CommandResult {
     /// Rows that were skipped.
     var invalid = 0
     var seconds = 0.0
-    /// By which it can be undone; nil if nothing new was stored, and before version 0.4.
+    /// By which it can be undone; nil if nothing new was stored.
     var name: String?
     /// The error that ended the import.
     var failure: String?

@@ -35,12 +35,6 @@ struct ImportTarget {
                     `redoubt retention show`, run `redoubt retention off`, and set it again after the import
                     """)
             }
-            let status: ClusterStatus = try await client.send(.get("/cluster"))
-            if let older = ClusterVersion.allCases.first(where: { !$0.isSupported && "\($0)" == status.clusterVersion })
-            {
-                throw CommandFailure(
-                    "the cluster keeps to version \(older): upgrade it first, or import with its own program")
-            }
             let list: PlaceholderList = try await client.send(.get("/placeholders"))
             placeholders = Placeholders(list.valuesByField)
             let rules: RuleVersion = try await client.send(.get("/rules"))

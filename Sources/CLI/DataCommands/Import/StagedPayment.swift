@@ -30,7 +30,7 @@ struct StagedPayment: ByteCodable {
     var source = 0, line = 0, number = 0
     /// Members of its JSON object.
     var essentials: [UInt8] = [], details: [UInt8] = []
-    /// Those that version 0.2 may have given it.
+    /// The ids under which an earlier import of the same row may have stored it.
     var earlierIDs: [TransactionID] = []
     var labels: [StagedLabel] = []
     /// A separate label names it.

@@ -41,9 +41,8 @@ struct StoredRefund {
 
 private struct RefundPage: Decodable {
     struct Event: Decodable {
-        let userID, occurredAt, amount, currency: String
-        /// A node of version 0.3 gives no course.
-        let reference, outcome, course: String?
+        let userID, occurredAt, amount, currency, course: String
+        let reference, outcome: String?
 
         var hasFailed: Bool { outcome == PaymentOutcome.declined.name || course == Course.stopped.name }
     }

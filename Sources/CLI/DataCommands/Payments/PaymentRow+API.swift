@@ -58,7 +58,7 @@ extension PaymentRow {
         if kind != .payment { json.field("kind", kind.name) }
     }
 
-    /// The other members, except the id and the reference. Those of version 0.3 come last.
+    /// The other members, except the id and the reference.
     func writeDetails(_ json: inout JSONWriter) {
         if let merchant { json.field("merchant", merchant) }
         if let merchantID { json.field("merchant_id", merchantID) }
@@ -74,7 +74,7 @@ extension PaymentRow {
         OwnFields.write(fields, into: &json)
     }
 
-    /// Versions before 0.3 need a location, and find the country only there.
+    /// Gives the location the form in which earlier replays have stored it, so that a row that comes again is a repetition.
     mutating func addCountryToLocation() {
         let code = clusterID == nil ? country.map { spelling?.country ?? $0.description } : nil
         location = (location ?? "unknown") + (code.map { ", " + $0 } ?? "")

@@ -85,9 +85,8 @@ final class DetectionMetrics: Sendable {
         }
         if let budget = try? await services.alerts.alertBudget(consistency: .local) {
             if let day = budget.lastDay {
-                let clear = day.clear ?? 0
                 for (name, alerts) in [
-                    ("budget", day.chosen), ("clear", clear), ("rule", day.ruled), ("block", day.blocked),
+                    ("budget", day.chosen), ("clear", day.clear), ("rule", day.ruled), ("block", day.blocked),
                 ] {
                     set("redoubt_alerts_last_day", UInt64(alerts), [("by", name)])
                 }

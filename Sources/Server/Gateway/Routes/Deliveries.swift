@@ -33,7 +33,7 @@ extension Responder {
         guard let webhook = webhooks.first(where: { $0.name == name }) else {
             throw Problem(.notFound, "there is no webhook \"\(name)\"")
         }
-        return try .json(webhook).tagged(webhook.version ?? 0)
+        return try .json(webhook).tagged(webhook.version)
     }
 
     func putWebhook(_ request: Request) async throws -> Reply {

@@ -11,7 +11,7 @@ extension Route {
         Route(.GET, "/placeholders", .analyst, query: ["consistency"]) {
             let state = try await $0.ledger.control(try $1.query.consistency())
             let values = state.registry.placeholders.values
-            return try .json(PlaceholderList(values, active: true))
+            return try .json(PlaceholderList(values))
         },
         Route(.POST, "/placeholders", .supervisor, body: .json(65_536)) { try await $0.changePlaceholders($1) },
     ]

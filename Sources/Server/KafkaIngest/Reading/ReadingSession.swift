@@ -221,7 +221,6 @@ final class ReadingSession {
             worker.state.withLock { $0.appliedReports += settled.count }
             return reports.add(taken, nowMilliseconds: monotonicMilliseconds())
         case .conflict:
-            // Beside readers of earlier versions this is the usual answer.
             failures = min(failures, 3)
             backOff(atLeast: 0)
         case .unavailable(_, let milliseconds):

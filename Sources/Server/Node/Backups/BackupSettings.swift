@@ -59,17 +59,13 @@ package struct BackupSettings: Sendable {
 
     /// For full backups and tests. A new chain is of no use before its first full backup.
     ///
-    /// A success that is dated in the future has no age, so the job is due. Before version 0.4 the next success has that
-    /// date too, and only the node that did the job knows better.
-    ///
-    /// - Parameter ownSuccess: when this process last did the job, by the cluster's clock.
+    /// A success that is dated in the future has no age, so the job is due.
     package func isDue(
-        _ job: BackupProgress.Job, _ progress: BackupProgress, nowMicroseconds now: Int64, ownSuccess: Int64? = nil
+        _ job: BackupProgress.Job, _ progress: BackupProgress, nowMicroseconds now: Int64
     ) -> Bool {
         guard let log = progress.log else { return false }
         guard let full = progress.successes[.full], full.chain == log.chain else { return job == .full }
-        let times = [progress.successes[job]?.timeMicroseconds, ownSuccess].compactMap(\.self)
-        let last = times.first { !ClusterClock.isFuture($0, at: now) }
+        let last = (progress.successes[job]?.timeMicroseconds).flatMap { ClusterClock.isFuture($0, at: now) ? nil : $0 }
         if job == .full {
             guard let last else { return true }
             return full.index < progress.wantedIndex || now - last >= Int64(fullMinutes) * 60_000_000

@@ -54,7 +54,7 @@ actor MembershipManager: NodePart {
 
     /// Called when a node asks to be admitted, or a member has moved.
     ///
-    /// - Parameter version: the `ClusterVersion` that it knows; nil: 0.1.
+    /// - Parameter version: the `ClusterVersion` that it knows. A node that names none is refused.
     func applied(_ applicant: NodeID, address: String, url: String, version: UInt8?, timeline: String?) async {
         guard let address = PeerAddress(address) else { return }
         let contact = MemberContact(address: address, url: url)
@@ -66,7 +66,7 @@ actor MembershipManager: NodePart {
         // Version and timeline are known once the earlier terms are folded. The node asks again.
         guard leadsWithCurrentState else { return }
         let needed = coordinator.clusterVersion
-        guard version ?? ClusterVersion.initial.rawValue >= needed.rawValue else {
+        guard let version, version >= needed.rawValue else {
             let reason =
                 "the cluster was upgraded to version \(needed): start this node with that version or a later one"
             replica.send(ClusterMessage.answer(reason: reason).frame(), to: applicant)

@@ -9,7 +9,7 @@ import Raft
 import Synchronization
 
 extension NodeCore {
-    /// The cluster's. Until a majority has voted, and before version 0.4, it is this node's own.
+    /// The cluster's. Until a majority has voted, it is this node's own.
     var shard: ClusterShard { coordinator.known(\.shards.elected) ?? configuration.shard }
 
     /// The same for the reader, which can wait: nil while the first vote is undecided.

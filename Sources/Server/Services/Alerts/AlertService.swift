@@ -188,8 +188,7 @@ public final class AlertService: LedgerService {
     ///
     /// The review names the revision that was read, so no alert goes to two people. Alerts in the cases of others are
     /// left to them.
-    /// - Parameter number: identifies the request. Until the upgrade to 0.3 is finished, its repetition returns the same
-    ///   alert only if that has had no other review.
+    /// - Parameter number: identifies the request, so that its repetition returns the same alert.
     public func assignNextAlert(number: UInt128, decision: Decision? = nil, author: Author) async throws(BackendError)
         -> AlertView?
     {
@@ -311,10 +310,10 @@ public final class AlertService: LedgerService {
             let registry = state.registry
             let volume = state.budgets.active.volume
             var answer = AlertBudgetAnswer(
-                alertsPerThousand: nil, alertsPerDay: nil, changedBy: registry.alertLimitMark?.author,
+                alertsPerThousand: nil, alertsPerDay: nil, ranking: registry.alertRanking.name,
+                changedBy: registry.alertLimitMark?.author,
                 changedAt: registry.alertLimitMark.map { RFC3339.text($0.timeMicroseconds) }, lastDay: nil,
                 version: registry.alertLimitMark?.revision ?? 0)
-            answer.ranking = registry.alertRanking.name
             switch registry.alertLimit {
             case .perThousand(let alerts): answer.alertsPerThousand = Double(alerts)
             case .perDay(let alerts): answer.alertsPerDay = Double(alerts)

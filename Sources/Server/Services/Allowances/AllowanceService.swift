@@ -34,7 +34,6 @@ public struct AllowanceService: LedgerService {
     public func allow(
         customerOf payment: TransactionView, days: Int, reason: String?, by author: Author
     ) async throws(BackendError) -> AllowanceReceipt {
-        try await coordinator.require(.v0_5, for: "allowances")
         let basis = try await currentBasis()
         guard let payment = try await coordinator.payments.transaction(payment.id, consistency: .linearizable) else {
             throw .notFound(what: "transaction \(payment.id)")
@@ -51,11 +50,7 @@ public struct AllowanceService: LedgerService {
     public func preview(forCustomerOf payment: TransactionView) async throws(BackendError) -> AllowancePreview {
         let state = try await coordinator.control(.linearizable)
         var receipt = AllowanceReceipt()
-        if state.registry.version >= .v0_5 {
-            _ = try entry(for: payment, state.registry.program, &receipt)
-        } else {
-            receipt.refusal = "can't be allowed before the upgrade is finished"
-        }
+        _ = try entry(for: payment, state.registry.program, &receipt)
         return AllowancePreview(receipt, needsApproval: state.approvals.isRequired)
     }
 
@@ -89,7 +84,6 @@ public struct AllowanceService: LedgerService {
         var receipt = AllowanceReceipt()
         for start in stride(from: 0, to: ids.count, by: Self.paymentsAtOnce) {
             do throws(BackendError) {
-                guard try await coordinator.currentVersion() >= .v0_5 else { return nil }
                 var part = author.part(Self.firstPart + start)
                 // A repetition gets its first answer, whatever labels have come since.
                 if author.first != nil { part = try await coordinator.recognise(part) }

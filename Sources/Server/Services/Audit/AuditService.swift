@@ -46,7 +46,7 @@ public struct AuditService: LedgerService {
                 filter, after: query.after, limit: query.limit, atLeast: $1, deadline: $2)
         }
         guard let page else {
-            throw .conflict(code: .upgradeNotFinished, detail: "the audit log begins when the upgrade is finished")
+            throw .unavailable(reason: "the cluster is not founded yet", retryAfterSeconds: 1)
         }
         return AuditPage(records: page.records.map { AuditEvent($0) }, nextCursor: page.next?.description)
     }

@@ -22,8 +22,7 @@ public struct BackupService: LedgerService {
 
     /// With all that any node has acknowledged, and the entry that this node is at then.
     package func current() async throws(BackendError) -> (progress: BackupProgress, index: UInt64) {
-        try await coordinator.require(BackupNote.kind.since, for: BackupNote.kind.name)
-        return try await coordinator.read(.linearizable) { state, _ in (state.backups, state.applied.rawValue) }
+        try await coordinator.read(.linearizable) { state, _ in (state.backups, state.applied.rawValue) }
     }
 
     /// Returns when the note is committed, and `progress` has it.

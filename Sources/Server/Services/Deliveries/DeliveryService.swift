@@ -95,9 +95,8 @@ public struct DeliveryService: LedgerService {
                 createdAt: RFC3339.text(webhook.createdAtMicroseconds), changedBy: webhook.changedBy,
                 changedAt: RFC3339.text(webhook.changedAtMicroseconds), version: webhook.version,
                 hasNextSecret: webhook.nextSecret != nil, events: webhook.subscription.events.map(\.name),
-                filter: WebhookFilter(webhook.subscription.filter),
+                filter: WebhookFilter(webhook.subscription.filter), format: webhook.subscription.format.name,
                 deliveries: DeliveryChannel(webhook.channel, state.channels[webhook.channel], failures: failures))
-            status.format = webhook.subscription.format.name
             status.consoleURL = webhook.subscription.format.consoleURL
             return status
         }

@@ -21,7 +21,7 @@ public struct ExportService: LedgerService {
         }
         let user = query.userID?.inNormalForm
         let (merchant, merchantID) = (query.merchant?.inNormalForm, query.merchantID?.inNormalForm)
-        // Version 0.1 stored texts as they were sent.
+        // Stored texts may not be normalised.
         func matches(_ wanted: String?, _ text: String?) -> Bool { wanted == nil || wanted == text?.inNormalForm }
         var views: [TransactionView] = []
         for stored in page.transactions where query.decision ?? stored.decision == stored.decision {

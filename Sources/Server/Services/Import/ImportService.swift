@@ -102,8 +102,8 @@ public struct ImportService: LedgerService {
     }
 
     /// The other fingerprints that the cluster may have for this payment. An export gives the time of a payment that came
-    /// without one, and an outcome that came later. The import of version 0.2 ignored newer columns, and added a table's
-    /// country to the location. That of version 0.3 knew no provider's reference.
+    /// without one, and an outcome that came later. A payment from an earlier import may lack the provider's
+    /// reference or all newer columns, and may have a table's country in its location.
     private func earlierFingerprints(of payment: Transaction, _ record: ProposedRecord) -> [UInt64] {
         var pending = payment
         (pending.outcome, pending.outcomeCode) = (nil, nil)

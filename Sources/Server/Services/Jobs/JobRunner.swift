@@ -89,9 +89,7 @@ package struct JobRunner: Sendable {
 
     /// Short work writes no bookmark. An idle job removes the one that it has left.
     private mutating func saveBookmark(isIdle: Bool) async throws {
-        guard let bookmark = job?.bookmark, coordinator.clusterVersion >= JobBookmark.kind.since,
-            isIdle || nextBookmark <= .now
-        else { return }
+        guard let bookmark = job?.bookmark, isIdle || nextBookmark <= .now else { return }
         nextBookmark = .now + intervals.bookmark
         if !coordinator.known(\.bookmarks).contains(bookmark) { try await coordinator.change(bookmark) }
     }

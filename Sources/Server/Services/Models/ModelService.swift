@@ -110,10 +110,10 @@ extension ModelSummary {
             seeds: header.seeds, metrics: header.metrics.filter { $0.value.isFinite },
             pushedBy: stored.mark.author, pushedAt: RFC3339.text(stored.mark.timeMicroseconds),
             logIndex: changes.index(of: stored.mark.revision)?.rawValue,
-            report: control.report(of: stored.id).flatMap { Report($0, control.watches[stored.id]) })
-        thresholds = ModelThresholds(
-            doubtful: model.thresholds.doubtful, clear: model.thresholds.clear, review: model.thresholds.review,
-            block: model.thresholds.block)
+            report: control.report(of: stored.id).flatMap { Report($0, control.watches[stored.id]) },
+            thresholds: ModelThresholds(
+                doubtful: model.thresholds.doubtful, clear: model.thresholds.clear, review: model.thresholds.review,
+                block: model.thresholds.block))
         guard let watch = control.watches[stored.id] else { return }
         inShadow = ShadowComparison(watch.inShadow)
         report?.psi = watch.scores.drift.index

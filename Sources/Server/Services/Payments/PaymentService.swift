@@ -46,8 +46,7 @@ public struct PaymentService: LedgerService {
             state.activity?.payments(per: step, through: max(coordinator.clock.now, state.timeMicroseconds))
         }
         guard let (from, payments) = found else {
-            throw .conflict(
-                code: .upgradeNotFinished, detail: "payments are counted once the cluster's upgrade is finished")
+            throw .unavailable(reason: "the cluster is not founded yet", retryAfterSeconds: 1)
         }
         return ActivityAnswer(
             stepSeconds: step.microseconds / 1_000_000, from: RFC3339.text(from), approve: payments.map(\.approve),

@@ -56,10 +56,9 @@ extension MonthlyReport.Figures {
             attempts: total([]), authorised: total(.authorised), losses: total([.authorised, .fraud]),
             chargebacks: total([.authorised, .reported]), flaggedLosses: total([.authorised, .fraud, .flagged]),
             stopped: total(.stopped) { !$0.isWronglyStopped }, stoppedFrauds: total([.stopped, .fraud]),
-            reviews: total(.reviewed),
+            reviews: total(.reviewed), blocked: total([], where: \.isBlock),
+            stoppedGood: total([], where: \.isWronglyStopped),
+            enforcingCost: total(.authorised) { $0.isBlock && !$0.contains(.fraud) },
             precision: known > 0 ? Double(total([.flagged, .fraud]).payments) / Double(known) : nil)
-        blocked = total([], where: \.isBlock)
-        stoppedGood = total([], where: \.isWronglyStopped)
-        enforcingCost = total(.authorised) { $0.isBlock && !$0.contains(.fraud) }
     }
 }

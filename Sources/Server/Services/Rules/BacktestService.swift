@@ -152,7 +152,6 @@ public final class BacktestService: LedgerService {
             switch outcome {
             case .success(let (report, effects)):
                 run.status.report = report
-                run.status.report?.impact = BacktestImpact(effects)
                 run.groups = effects.groups
                 run.status.state = .finished
                 run.status.progress = 1
@@ -214,7 +213,7 @@ public final class BacktestService: LedgerService {
                     judgeOfTheTime.charge(&budgets, for: moment, replay.registry)
                     return moment.transaction.ruling
                 }
-                if !replay.registry.version.isSupported { decidedOtherwise += 1 }
+                if replay.registry.version < .v0_5 { decidedOtherwise += 1 }
                 if time < lastErasure { beforeErasure += 1 }
                 judge.adopt(replay.registry)
                 judge.stage(moment.event, moment.observation, history: moment.history)
@@ -240,7 +239,7 @@ public final class BacktestService: LedgerService {
         }
         try note(processed)
         try effects.settle(labels: history.latestVerdicts(of:))
-        var report = BacktestStatus.Report(backtest.report)
+        var report = BacktestStatus.Report(backtest.report, impact: BacktestImpact(effects))
         var notTried = gaps?.sentences ?? []
         if decidedOtherwise > 0 {
             notTried.append(
@@ -269,7 +268,7 @@ public final class BacktestService: LedgerService {
 }
 
 extension BacktestStatus.Report {
-    init(_ report: BacktestReport) {
+    init(_ report: BacktestReport, impact: BacktestImpact) {
         func byDecision<Value>(_ values: [Value]) -> [String: Value] {
             Dictionary(uniqueKeysWithValues: zip(Decision.allCases.map(\.name), values))
         }
@@ -286,6 +285,7 @@ extension BacktestStatus.Report {
             examples: report.examples.map {
                 Example(
                     transactionID: $0.identifier, stored: $0.then.name, candidate: $0.now.name, fired: $0.fired)
-            })
+            },
+            impact: impact)
     }
 }

@@ -29,7 +29,7 @@ extension RuleService {
         examine(text).map { warnings(of: $0, coordinator.known(\.registry)) }
     }
 
-    /// Only a model of version 0.3 can lack an input.
+    /// Only a stored model that does not carry the declarations of its inputs can lack one.
     private static func inputWarnings(for program: RuleProgram, _ registry: DetectionRegistry) -> [RuleWarning] {
         registry.missingInputs(with: program).map { model, names in
             let detail = """

@@ -20,7 +20,7 @@ extension Damage {
         try FileSystem.replace(path, by: Array(try JSONEncoder().encode(self)))
     }
 
-    /// Version 0.3 stores a piece alone. A file that can't be understood still means damage, and most rows are payments.
+    /// A stored file may have a piece alone. A file that can't be understood still means damage, and most rows are payments.
     static func read(from path: String) -> Damage {
         guard let file = FileManager.default.contents(atPath: path) else { return Damage() }
         return (try? JSONDecoder().decode(Damage.self, from: file))

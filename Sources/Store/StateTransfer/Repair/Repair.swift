@@ -160,7 +160,7 @@ package final class Repair: TransferPart {
             throw Scrubber.Failure("a majority has other rows in \(piece): repair those nodes from this one first")
         }
         // Without this node's vote, nothing would contradict a copy.
-        let hasMajority = comparison.majority != nil && comparison.copies?.isEmpty != false
+        let hasMajority = comparison.majority != nil && comparison.copies.isEmpty
         if source == nil, answers[node]?.lacksRows == true, !hasMajority {
             try await complete(piece, answers, comparison)
             return true

@@ -17,10 +17,10 @@ package struct Comparison: Codable, Equatable, Sendable {
     /// The digest of more than half of all voters, if there is one.
     package let majority: String?
 
-    /// Why members have no digest. Nodes of version 0.3 send neither this nor `copies`.
-    package let reasons: [UInt64: String]?
+    /// Why members have no digest.
+    package let reasons: [UInt64: String]
     /// The members whose tables are an uncompared copy, each with its source.
-    package let copies: [UInt64: UInt64]?
+    package let copies: [UInt64: UInt64]
 
     /// A copy has whatever damage its source had. So its digest does not count against a member that is neither its source
     /// nor a copy itself.
@@ -43,7 +43,7 @@ package struct Comparison: Codable, Equatable, Sendable {
 
     /// Why a node was not compared with another one.
     package func reason(for node: UInt64) -> String {
-        let named = (reasons ?? [:]).filter { digests[node] != nil || $0.key == node }.sorted { $0.key < $1.key }
+        let named = reasons.filter { digests[node] != nil || $0.key == node }.sorted { $0.key < $1.key }
         return named.first.map { "node \($0.key): \($0.value)" } ?? "no second member was reached"
     }
 

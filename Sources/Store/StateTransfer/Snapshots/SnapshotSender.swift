@@ -1,7 +1,7 @@
 import Coordinator
 import Ledger
 import LedgerStore
-package import Raft
+import Raft
 package import Replica
 
 /// Thrown while there is nothing that a snapshot could hold.

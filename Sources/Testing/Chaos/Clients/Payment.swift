@@ -24,10 +24,8 @@ struct Payment: Sendable {
         json = String(buffer: payment.json(id: id))
     }
 
-    /// - Parameters:
-    ///   - isInvalid: no node may accept it.
-    ///   - isBare: it has no reference.
-    init(id: String?, user: String, isInvalid: Bool = false, isBare: Bool = false, using random: inout SeededRandom) {
+    /// - Parameter isInvalid: no node may accept it.
+    init(id: String?, user: String, isInvalid: Bool = false, using random: inout SeededRandom) {
         self.id = id
         self.user = user
         // One in 20 is far too large, and raises an alert.
@@ -40,7 +38,7 @@ struct Payment: Sendable {
         let identity = id.map { "\"transaction_id\":\"\($0)\"," } ?? ""
         let shop = Int.random(in: 0..<50, using: &random)
         // Only some have a reference: it would hide that a node has forgotten an id or an idempotency key.
-        reference = !isBare && random.oneIn(2) ? "order-\(random.next())" : nil
+        reference = random.oneIn(2) ? "order-\(random.next())" : nil
         let own = reference.map { #""reference":"\#($0)","fields":{"card":"card-\#(user)"},"# } ?? ""
         json =
             "{\(identity)\(own)\"user_id\":\"\(user)\",\"amount\":\"\(amount)\",\"currency\":\"\(isInvalid ? "E!" : "EUR")\","

@@ -120,7 +120,6 @@ extension TestCluster {
         if joins { text += "cluster:\n  join: true\n" }
         let limits: [String] = [
             settings.logRetainedBytes.map { "log_retained_bytes: \($0)" },
-            settings.backgroundBytesPerSecond.map { "background_bytes_per_second: \($0)" },
             settings.hasCheckouts ? Self.smallCaches : nil,
             settings.hasOffice ? Office.limits : nil,
         ].compactMap(\.self)

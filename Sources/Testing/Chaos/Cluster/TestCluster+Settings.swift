@@ -39,8 +39,6 @@ extension TestCluster {
         var spares: [Int] = []
         /// The log that nodes keep for members that are away; nil: their default.
         var logRetainedBytes: Int?
-        /// Of checkpoints and snapshots; nil: the nodes' default.
-        var backgroundBytesPerSecond: Int?
         /// Each node reaches each of the others through a relay.
         var hasRelays = false
         /// The nodes read payments from a topic.

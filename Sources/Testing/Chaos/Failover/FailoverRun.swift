@@ -1,25 +1,21 @@
 import API
 import Basics
 import HTTPSClient
-import NIOCore
 
 /// Takes the leader away again and again, and measures for how long no payment is acknowledged.
 package struct FailoverRun: Sendable {
     private let kinds: [FailoverKind]
     private let rounds: Int
-    /// The payments have no references and outcomes, and the nodes have their usual caches.
-    private let isBare: Bool
     private let settings: TestCluster.Settings
     private let seed: UInt64
     private let say: @Sendable (String) -> Void
 
     package init(
-        _ kinds: [FailoverKind], rounds: Int, isBare: Bool, settings: TestCluster.Settings, seed: UInt64,
+        _ kinds: [FailoverKind], rounds: Int, settings: TestCluster.Settings, seed: UInt64,
         say: @escaping @Sendable (String) -> Void
     ) {
         self.kinds = kinds
         self.rounds = rounds
-        self.isBare = isBare
         self.settings = settings
         self.seed = seed
         self.say = say
@@ -27,7 +23,7 @@ package struct FailoverRun: Sendable {
 
     package func perform() async throws -> [FailoverSample] {
         var settings = settings
-        settings.hasCheckouts = !isBare
+        settings.hasCheckouts = true
         for kind in kinds { settings.shims.formUnion(kind.fault.shims) }
         return try await TestCluster.with(settings) { cluster in
             var samples: [FailoverSample] = []
@@ -41,15 +37,7 @@ package struct FailoverRun: Sendable {
 
     private func sample(_ kind: FailoverKind, in cluster: TestCluster) async throws -> FailoverSample {
         let prober = try await cluster.client.run {
-            var random = SeededRandom(seed: seed)
-            let bare = FailoverProber.Payments.bare {
-                let id = ClientTransactionID.make(using: &random)
-                let user = "probe-\(random.next() % 50_000)"
-                return ByteBuffer(string: Payment(id: id, user: user, isBare: true, using: &random).json)
-            }
-            return FailoverProber(
-                client: cluster.client, token: cluster.ingestToken,
-                payments: isBare ? bare : .business(customers: 50_000))
+            FailoverProber(client: cluster.client, token: cluster.ingestToken, payments: .business(customers: 50_000))
         }
         var sample = FailoverSample(kind: kind)
         for round in 1...rounds {

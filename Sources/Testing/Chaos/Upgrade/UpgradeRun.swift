@@ -38,8 +38,6 @@ package final class UpgradeRun: LongRun {
         var settings = settings
         settings.firstProgram = released
         settings.logRetainedBytes = 64 << 20
-        // At the default rate, releases up to 0.2.0 may repeat the chunks of a snapshot without end.
-        if needsSnapshots, payments == nil { settings.backgroundBytesPerSecond = 128 << 20 }
         return try await TestCluster.with(settings) { cluster in
             let run = UpgradeRun(cluster, released: released, say: say)
             if let payments {
@@ -224,8 +222,4 @@ package final class UpgradeRun: LongRun {
             expect("node \(node) has \(stored) payments, \(acknowledged) were acknowledged", stored == acknowledged)
         }
     }
-
-    /// Version 0.1 never answers some verifications that come right after its start, so others follow soon. Before
-    /// version 0.3 each one reads all payments.
-    private func verify(_ what: String) async throws { try await verify(what, timeout: 10 + acknowledged / 25_000) }
 }

@@ -116,9 +116,6 @@ class Nodes:
         if number := headers.get("redoubt-node"):
             self._numbers[node] = number
             self._avoided_until.pop(node, None)
-        else:
-            # An older version, which may be upgraded later.
-            self._avoided_until[node] = time.monotonic() + AVOID_SECONDS
 
     def leave(self, node: Node) -> None:
         self._avoided_until[node] = time.monotonic() + AVOID_SECONDS

@@ -178,7 +178,7 @@ class Payments(Resource[Mode]):
 
 
 def _report(cluster: Cluster, path: str, body: bytes, key: str | None) -> Request:
-    # Labels go by the application's token only if there is no other, since nodes before 0.3 refuse it.
+    # Labels go by the application's token only if there is no other, so that they carry the other's subject.
     is_ingest = cluster.token is None or path.endswith(("/outcome", "/outcomes"))
     return Request("POST", path, headers={"Idempotency-Key": key}, body=body, is_ingest=is_ingest)
 

@@ -111,8 +111,7 @@ class _Stream(Generic[Item]):
     async def _connect(self) -> None:
         if self._failures:
             await self._cluster.nodes.pool().io.sleep(pause(self._failures))
-        # A node before version 0.3 refuses the parameter.
-        query = {} if self._name == "alert" else {"events": self._name}
+        query = {"events": self._name}
         request = Request("GET", "/alerts/stream", query, headers={"Last-Event-ID": self.position})
         self._answer = answer = await self._cluster.open(request)
         self._parser, self._opened_at = EventParser(), time.monotonic()

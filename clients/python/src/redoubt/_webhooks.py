@@ -39,18 +39,11 @@ def verify_webhook(
     if not secrets or not all(isinstance(one, str) and one for one in secrets):
         raise ValueError("a secret must be a str that is not empty")
     found = {name.lower(): str(value) for name, value in headers.items()}
-    if "webhook-signature" in found:
-        moment, given = found.get("webhook-timestamp", ""), found["webhook-signature"].split()
-        message = f"{found.get('webhook-id', '')}.{moment}.".encode(errors="replace") + body
-        expected = [b"v1," + base64.b64encode(hmac.digest(_standard_key(one), message, "sha256")) for one in secrets]
-    elif "redoubt-signature" in found:
-        # A node of version 0.1 sends only this one.
-        first, *given = found["redoubt-signature"].split(",")
-        moment = first.removeprefix("t=")
-        message = f"{moment}.".encode(errors="replace") + body
-        expected = [b"v1=" + hmac.digest(one.encode(), message, "sha256").hex().encode() for one in secrets]
-    else:
+    if "webhook-signature" not in found:
         raise SignatureError("the request has no signature")
+    moment, given = found.get("webhook-timestamp", ""), found["webhook-signature"].split()
+    message = f"{found.get('webhook-id', '')}.{moment}.".encode(errors="replace") + body
+    expected = [b"v1," + base64.b64encode(hmac.digest(_standard_key(one), message, "sha256")) for one in secrets]
     if not any(hmac.compare_digest(one.encode(errors="replace"), right) for one in given for right in expected):
         raise SignatureError("no signature matches: check the secret, and pass the body as it came")
     if not re.fullmatch("[0-9]{1,18}", moment) or abs(time.time() - int(moment)) > tolerance:

@@ -294,7 +294,7 @@ class PlaceholderList:
     """The values that count as absent."""
 
     active: bool
-    """False until the upgrade to 0.4 is finished."""
+    """Always true."""
     placeholders: tuple[FieldPlaceholders, ...]
 
 

@@ -141,12 +141,11 @@ final class BackupScheduler: Service, NodePart {
     private func perform(
         _ job: BackupProgress.Job, firstRetry: Duration, _ work: @escaping @Sendable () async throws -> Void
     ) async {
-        var ownSuccess: Int64?
         func isDue(_ progress: BackupProgress) -> Bool {
             // A test costs as much as the snapshot, and its receiver would take the job over.
             if job == .test, core.transfer.pace.sendsSnapshot { return false }
             return isAssigned
-                && settings.isDue(job, progress, nowMicroseconds: coordinator.clock.now, ownSuccess: ownSuccess)
+                && settings.isDue(job, progress, nowMicroseconds: coordinator.clock.now)
         }
         var retry = firstRetry
         while await Self.pause() {
@@ -156,7 +155,6 @@ final class BackupScheduler: Service, NodePart {
             else { continue }
             do {
                 try await Self.run(while: { self.isAssigned }, work)
-                ownSuccess = coordinator.clock.now
                 retry = firstRetry
             } catch {
                 guard isAssigned else { continue }

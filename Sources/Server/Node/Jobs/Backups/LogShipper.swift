@@ -70,7 +70,7 @@ final class LogShipper: NodePart {
         return isLeading && (backlog.isUrgent || backlogAge ?? .zero >= wait)
     }
 
-    /// A shipment is noted after its entries. Only a cluster that version 0.3 or 0.2 has recovered can be behind its note.
+    /// A shipment is noted after its entries. Only a cluster that was recovered without a new timeline can be behind its note.
     private func isForked(_ position: ChainPosition) -> Bool { position.last > replica.lastIndex.rawValue }
 
     /// Ships one file, or begins a new chain where the old one can't go on.

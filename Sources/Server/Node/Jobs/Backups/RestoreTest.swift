@@ -50,7 +50,7 @@ struct RestoreTest {
             "\(index)",
             "--snapshot", snapshotPath, "--json", "--wait-quietly",
         ]
-        // Right after the upgrade to 0.4, no full backup names the timeline yet.
+        // A stored full backup may name no timeline, so only a cluster with several names its own.
         if let timeline = coordinator.known(\.timeline), !timeline.ancestors.isEmpty {
             arguments += ["--timeline", "\(timeline.id)"]
         }

@@ -84,7 +84,7 @@ struct DeadLetterReplay {
         guard kafka.incomingTopics.contains(letter.partition.topic) else {
             return fail(index, "unknown_topic", "this node does not read the topic \(letter.partition.topic)")
         }
-        // Before version 0.4 the record's time was not kept.
+        // A stored letter may lack its record's time.
         let timestamp = content.notes.map(\.timestampMilliseconds) ?? letter.createdAtMicroseconds / 1_000
         let record = KafkaReceivedRecord(
             offset: letter.letter.offset, timestampMilliseconds: timestamp, key: content.key, value: content.value,

@@ -26,7 +26,6 @@ struct LedgerSink: StreamSink {
     }
 
     func proposal(of report: RecordReading) -> ProposedReport? {
-        guard coordinator.known(\.clusterVersion) >= .v0_5 else { return nil }
         switch report {
         case .outcome(let outcome, let payment, _):
             return proposal(.outcome(coordinator.prepared(outcome)), about: payment)

@@ -14,7 +14,7 @@ struct PurgeRecord {
         life = node.life
     }
 
-    /// Nil for a founder that has noted none: version 0.2 did not, and only a founder's reports are certainly its own.
+    /// Nil for a founder that has noted none: a data directory may lack the file, and only a founder's reports are certainly its own.
     func read() -> UInt64? {
         let words =
             (try? FileSystem.contents(of: path)).map { String(decoding: $0, as: UTF8.self).split(separator: " ") } ?? []
