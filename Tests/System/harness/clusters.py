@@ -144,7 +144,7 @@ class Cluster:
         return list(answer["transaction_ids"])
 
     def restart_with_checkpoint(self, node: int) -> None:
-        """A node writes a checkpoint at its stop if the log has grown by 4 MiB since the last. A list provides those."""
+        """A node writes one at its stop if the log has grown by 4 MiB since the last, so a list fills the log."""
         for turn in range(5):
             entries = [f"{turn}-{number}-{'x' * 240}" for number in range(4_000)]
             self.ask("PUT", "/lists/ballast", json.dumps({"kind": "merchant", "entries": entries}), node)
