@@ -57,6 +57,8 @@ public struct UpgradeReceipt: Codable, Equatable, Sendable {
     public var from, to: String
     /// From this log entry on the new one counts.
     public var index: UInt64?
+    /// What `ClusterStatus.upgradeChanges` said before the finish.
+    public var changes: [String]?
 
     public init(from: String, to: String, index: UInt64?) {
         self.from = from

@@ -30,6 +30,8 @@ public struct ClusterStatus: Codable, Equatable, Sendable {
     public var repair: RepairStatus?
     /// Nil unless several clusters share the topic.
     public var shard: ShardStatus?
+    /// A sentence for each rule that will decide differently once the upgrade is finished; nil if there is none.
+    public var upgradeChanges: [String]?
     /// True if the node's program was built without optimisation, and else nil.
     public var unoptimised: Bool?
 

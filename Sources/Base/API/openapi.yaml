@@ -3939,9 +3939,13 @@ paths:
                 type: object
                 required: [from, to]
                 properties:
-                  from: { type: string, examples: ["0.5"] }
+                  from: { type: string, examples: ["0.6"] }
                   to: { type: string, examples: ["0.6"] }
                   index: { type: integer, description: The new version counts from this log entry on. }
+                  changes:
+                    description: What `upgrade_changes` of the cluster's status said before the finish.
+                    type: array
+                    items: { type: string }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
         "404": { $ref: "#/components/responses/Problem" }
@@ -4935,9 +4939,13 @@ components:
       type: object
       required: [cluster_id, node, maintenance, term, membership, members, postgres]
       properties:
-        version: { type: string, description: Of the program that the node runs., examples: ["0.5"] }
+        version: { type: string, description: Of the program that the node runs., examples: ["0.6"] }
         cluster_version:
-          { type: string, description: The version whose formats the cluster uses., examples: ["0.5"] }
+          { type: string, description: The version whose formats the cluster uses., examples: ["0.6"] }
+        upgrade_changes:
+          description: A sentence for each rule that will decide differently once the upgrade is finished; absent if there is none.
+          type: array
+          items: { type: string }
         cluster_id: { type: string }
         node: { type: integer, description: The node that answers. }
         identity:

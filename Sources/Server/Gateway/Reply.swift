@@ -1,6 +1,6 @@
 import API
 import Basics
-import CAPIDescription
+import CEmbeddedFiles
 import HTTPTypes
 import NIOCore
 

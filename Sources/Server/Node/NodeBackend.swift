@@ -167,6 +167,7 @@ struct NodeBackend: GatewayBackend, NodePart {
         result.problems = problems.isEmpty ? nil : problems
         result.clusterProblems = clusterProblems.all
         if !ThisProgram.isOptimised { result.unoptimised = true }
+        result.upgradeChanges = administrator.upgrade.changes
         result.repair = core.transfer.repair.status
         let shard = core.shard
         if shard != .whole {

@@ -1,4 +1,4 @@
-import CVersion
+import CEmbeddedFiles
 
 /// What this program is.
 package enum ThisProgram {

@@ -2,6 +2,7 @@ import Basics
 package import Ledger
 package import Raft
 package import RaftLog
+package import Security
 
 /// Brings the data of an unsupported version to today's, once. docs/internals/upgrades.md has the whole picture.
 ///
@@ -17,6 +18,14 @@ package import RaftLog
 /// A restore does the last two steps alone.
 package enum Conversion {
     private static let author = "conversion"
+
+    /// The next entry that the leader appends. The last one is that of the conversion.
+    package static func nextCommand(after state: LedgerState, sealer: Sealer) throws -> Command {
+        guard state.clusterVersion == .v0_1,
+            let change = try ListRespelling.nextChange(in: state.registry, sealer: sealer)
+        else { return command(after: state, nowMicroseconds: state.timeMicroseconds) }
+        return .change(timeMicroseconds: state.timeMicroseconds, author: author, change)
+    }
 
     /// The entry at which the nodes convert.
     package static func command(after state: LedgerState, nowMicroseconds now: Int64) -> Command {

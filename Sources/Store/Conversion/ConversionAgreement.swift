@@ -34,7 +34,7 @@ package struct ConversionStart: Sendable {
 /// A node's state machine during a conversion.
 ///
 /// Members that were stopped one after the other have logs of different lengths, and Raft settles that as it always does. The
-/// leader appends one entry. Each node applies the log through it and no further, so that its tables stay as they are while it
+/// leader appends the entry of the conversion. Each node applies the log through it and no further, so that its tables stay as they are while it
 /// reads them. It goes on voting and replicating, and the members that have finished can serve as soon as one of them leads.
 package final class ConversionAgreement: Sendable {
     /// The node can't convert at the entry at which the others have.
@@ -82,7 +82,7 @@ package final class ConversionAgreement: Sendable {
     /// Through the entry of the conversion.
     private func followLog(from start: ConversionStart, _ progress: (String) -> Void) throws -> ConversionStart {
         var end = start
-        var proposedIn = Term.zero
+        var lastProposal = (term: Term.zero, after: LogIndex.zero)
         var nextReport = ContinuousClock.now
         while true {
             store.follow(end.state.timeline, at: end.index)
@@ -101,9 +101,10 @@ package final class ConversionAgreement: Sendable {
                 continue
             }
             let status = overview.status
-            if status.role == .leader, status.established, end.index == replica.lastIndex, proposedIn < status.term {
-                proposedIn = status.term
-                let command = Conversion.command(after: end.state, nowMicroseconds: end.state.timeMicroseconds)
+            let isCaughtUp = status.role == .leader && status.established && end.index == replica.lastIndex
+            if isCaughtUp, lastProposal != (status.term, end.index) {
+                lastProposal = (status.term, end.index)
+                let command = try Conversion.nextCommand(after: end.state, sealer: sealer)
                 replica.propose(command.encode(), term: status.term, epoch: status.term.rawValue) { _ in }
             }
             Thread.sleep(forTimeInterval: Self.pause)

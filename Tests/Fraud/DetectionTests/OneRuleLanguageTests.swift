@@ -39,7 +39,9 @@ import Testing
         #expect(faults.count == 1 && faults[0].contains(cause), "\(faults)")
     }
 
-    @Test(arguments: ["# Ours.\nrules: []", "{\"rules\": []}", "\u{FEFF}---\r\n  rules: []\r\n", "version: 2\nrules: []"])
+    @Test(arguments: [
+        "# Ours.\nrules: []", "{\"rules\": []}", "\u{FEFF}---\r\n  rules: []\r\n", "version: 2\nrules: []",
+    ])
     func aNewTextMeansTheSameInAClusterThatIsNotUpgraded(text: String) throws {
         let program = try RuleProgram(yaml: text)
         #expect(try RuleProgram(yaml: program.text(toStoreIn: .v0_5), source: .stored(in: .v0_5)).language == .current)

@@ -65,7 +65,8 @@ import Testing
     }
 
     @Test func keepsADeclaredTableOfEuros() {
-        let text = "version: 2\namounts: {euro: {SEK: 11}}\nrules: [{id: a, when: amount > 5 * amounts.euro, points: 1}]"
+        let text =
+            "version: 2\namounts: {euro: {SEK: 11}}\nrules: [{id: a, when: amount > 5 * amounts.euro, points: 1}]"
         #expect(RuleConversion(text).text == text)
     }
 

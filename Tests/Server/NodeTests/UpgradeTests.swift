@@ -14,32 +14,34 @@ struct UpgradeTests {
         var versions = MemberVersions()
         func reasons(_ milliseconds: Int) -> [String] {
             versions.reasonsNotReady(
-                for: .v0_2, among: [NodeID(2), NodeID(3)], now: start + .milliseconds(milliseconds))
+                for: .v0_6, among: [NodeID(2), NodeID(3)], now: start + .milliseconds(milliseconds))
         }
         #expect(
             reasons(0) == ["node 2 has not been heard from lately", "node 3 has not been heard from lately"])
-        versions.heard(from: NodeID(2), version: nil, now: start)
-        versions.heard(from: NodeID(3), version: 2, now: start)
-        #expect(reasons(10) == ["node 2 runs 0.1"])
-        versions.heard(from: NodeID(2), version: 3, now: start + .milliseconds(2_000))
+        versions.heard(from: NodeID(2), version: 5, now: start)
+        versions.heard(from: NodeID(3), version: 6, now: start)
+        #expect(reasons(10) == ["node 2 runs 0.5"])
+        versions.heard(from: NodeID(2), version: 7, now: start + .milliseconds(2_000))
         #expect(reasons(2_010) == [])
         #expect(reasons(3_001) == ["node 3 has not been heard from lately"])
         // Another life of a number may run another version.
-        versions.heard(from: NodeID(number: 3, life: 5), version: 2, now: start + .milliseconds(3_000))
+        versions.heard(from: NodeID(number: 3, life: 5), version: 6, now: start + .milliseconds(3_000))
         #expect(reasons(3_001) == ["node 3 has not been heard from lately"])
     }
 
-    /// As 0.1.0 writes them, and as today's program does; each reads the other's.
+    /// As 0.5.0 writes them, and as today's program does; each reads the other's.
     @Test(
-        "Messages between members read as those of 0.1.0 do",
+        "Messages between members read as those of 0.5.0 do",
         arguments: [
-            (.readiness(true, version: nil), #"{"readiness":{"_0":true}}"#),
             (.readiness(false, version: 2), #"{"readiness":{"_0":false,"version":2}}"#),
             (
                 .readiness(true, version: 2, relocated: ["3": "b:2"]),
                 #"{"readiness":{"_0":true,"relocated":{"3":"b:2"},"version":2}}"#
             ),
-            (.application(address: "a:1", url: "u", version: nil), #"{"application":{"address":"a:1","url":"u"}}"#),
+            (
+                .application(address: "a:1", url: "u", version: 5),
+                #"{"application":{"address":"a:1","url":"u","version":5}}"#
+            ),
             (.answer(reason: "r"), #"{"answer":{"reason":"r"}}"#),
             (.answer(reason: "r", membershipIndex: 7), #"{"answer":{"membership_index":7,"reason":"r"}}"#),
             (

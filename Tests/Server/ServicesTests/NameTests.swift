@@ -1,5 +1,6 @@
 import API
 import Basics
+import Conversion
 import Coordinator
 import Detection
 import Ledger
@@ -122,9 +123,14 @@ import Testing
 
         try await node.putOld("blocked_users", [old])
         #expect(try await decision(["user_id": old], node) == .approve)
-        try await node.coordinator.lists.respellLists()
+        let respelling = try ListRespelling.nextChange(
+            in: node.coordinator.known(\.registry), sealer: node.coordinator.sealer)
+        _ = try await node.coordinator.change(try #require(respelling))
+        #expect(
+            try ListRespelling.nextChange(in: node.coordinator.known(\.registry), sealer: node.coordinator.sealer)
+                == nil)
         #expect(try await decision(["user_id": old], node) == .block)
-        // The next leader would bring back an entry whose old spelling has no end.
+        // Both spellings get the end.
         let end = DetectionChange.addToList(
             "blocked_users", entries: [old], reason: "stolen", until: now + 1_000_000_000)
         _ = try await node.coordinator.registry.change(end, author: "ada")

@@ -20,7 +20,8 @@ import Testing
     }
 
     private func checkpoint(of state: LedgerState) -> LedgerCheckpoint {
-        LedgerCheckpoint(clusterID: "test", index: state.applied, term: Term(1), membership: .none, state: state.encodeHead())
+        LedgerCheckpoint(
+            clusterID: "test", index: state.applied, term: Term(1), membership: .none, state: state.encodeHead())
     }
 
     @Test(arguments: [(ClusterVersion.v0_4, false), (.v0_5, true), (.v0_6, true)])

@@ -84,7 +84,9 @@ package struct ClusterSummary: CommandResult {
             (report.problems ?? []).map { "Node \(report.node): \($0.detail)." }
         }
         let others = latest.map { Self.notes(reports, latest: $0) + Self.upgradeNotes(reports, clusterVersion: used) }
-        notes = notesOfProblems + (others ?? [])
+        // A node of the previous release names none.
+        let changes = reports.compactMap(\.upgradeChanges).first ?? []
+        notes = notesOfProblems + (others ?? []) + changes.map { "After the finish, \($0)." }
     }
 
     package var isFailure: Bool { leader == nil || members.contains { !$0.ready } }

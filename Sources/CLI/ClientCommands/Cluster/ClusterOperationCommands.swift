@@ -98,7 +98,8 @@ package struct ClusterUpgradeFinishCommand: AdministrationCommand {
         commandName: "finish",
         abstract: "Have the cluster use the formats of the version that all nodes run.",
         discussion: """
-            Until then each node can go back to the version before. Afterwards that version refuses to start.
+            Until then each node can go back to the version before. Afterwards that version refuses to start. \
+            `redoubt cluster status` names the rules that will decide differently.
 
             Exit code: 0 when it is done, 1 when it was refused, 2 when the outcome is not known.
             """)
@@ -138,7 +139,9 @@ extension TransferReceipt: CommandResult {
 extension UpgradeReceipt: CommandResult {
     package var text: String {
         guard let index else { return "The cluster uses the formats of \(to) already." }
-        return "The cluster uses the formats of \(to) from entry \(index) on. Version \(from) now refuses to start."
+        let result =
+            "The cluster uses the formats of \(to) from entry \(index) on. Version \(from) now refuses to start."
+        return ([result] + (changes ?? []).map { "From now on, \($0)." }).joined(separator: "\n")
     }
 }
 

@@ -1,7 +1,7 @@
 import API
 import ArgumentParser
 import Basics
-import CScripts
+import CEmbeddedFiles
 import Detection
 import Foundation
 import Tables
@@ -99,7 +99,9 @@ struct LightGBMOptions: ParsableArguments {
     private func ownInputs(_ cluster: ClusterClient) async throws -> [OwnInput] {
         guard let features else {
             let active: RuleVersion = try await cluster.send(.rules(version: nil))
-            return FeatureDefinitions(of: try active.rules.map { try RuleProgram(yaml: $0) } ?? .standard).inputs
+            // A declared counter is the same in both languages, and the first one accepts all of them.
+            let rules = try active.rules.map { try RuleProgram(yaml: $0, source: .stored(in: .previous)) }
+            return FeatureDefinitions(of: rules ?? .standard).inputs
         }
         guard let text = try ParquetMetadata.value(of: FeatureDefinitions.key, inFile: features),
             let bytes = Data(base64Encoded: text), let definitions = try? FeatureDefinitions(decoding: Array(bytes))

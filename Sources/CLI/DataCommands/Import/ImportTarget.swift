@@ -38,7 +38,7 @@ struct ImportTarget {
             let list: PlaceholderList = try await client.send(.get("/placeholders"))
             placeholders = Placeholders(list.valuesByField)
             let rules: RuleVersion = try await client.send(.get("/rules"))
-            declared = try RuleProgram(yaml: rules.rules ?? "").fields
+            declared = try RuleDocument(yaml: rules.rules ?? "", source: .stored(in: .latest)).fields
             let page: Page = try await client.send(.get("/transactions?limit=1"), patienceSeconds: 120)
             newest = page.transactions.first.flatMap { RFC3339.microseconds(from: $0.occurredAt) }
         } catch AdministrationFailure.refused(_, 403, _, _) {

@@ -1,5 +1,5 @@
 import Basics
-import CScripts
+import CEmbeddedFiles
 import ClientCommands
 import Foundation
 import Node

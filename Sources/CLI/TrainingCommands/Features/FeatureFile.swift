@@ -50,13 +50,10 @@ struct FeatureFile {
     }
 
     /// - Parameter inputs: the value of each one; nil for a counter that did not exist.
-    /// - Parameter version: the features of later versions are unknown.
     mutating func append(
-        _ payment: Payment, _ observation: Observation, points: Float, inputs: [Float?],
-        version: ClusterVersion = .latest
+        _ payment: Payment, _ observation: Observation, points: Float, inputs: [Float?]
     ) throws {
         observation.modelFeatures.withUnsafeValues { row.replaceSubrange(0..<Feature.count, with: $0) }
-        for index in Feature.count(in: version)..<Feature.count { row[index] = FeatureVector.unknown }
         row[FusionColumns.rulesScore] = points
         for (index, value) in inputs.enumerated() {
             row[FusionColumns.count + 2 * index] = value ?? OwnInput.unknown

@@ -70,8 +70,7 @@ struct StoredFeatures {
                     FeatureFile.Payment(
                         event: event, name: stored.id.description, ruling: stored.ruling, stored: stored,
                         replayedScore: again.score),
-                    moment.observation, points: early.scores?.rules ?? early.score, inputs: inputs,
-                    version: replay.registry.version)
+                    moment.observation, points: early.scores?.rules ?? early.score, inputs: inputs)
                 if again.score != stored.score { gaps.otherScores += 1 }
                 for (input, value) in zip(definitions.inputs, inputs) where value == nil {
                     gaps.absentCounters[input.name, default: 0] += 1

@@ -48,7 +48,7 @@ package struct RuleDocument {
     private(set) var blockPoints = 0.85
     private(set) var lists: [String: ListKind] = [:]
     private(set) var tables: [AmountTable] = []
-    private(set) var fields: [DeclaredField] = []
+    package private(set) var fields: [DeclaredField] = []
     private(set) var counters: [Counter] = []
     private(set) var rules: [Rule] = []
     /// In the order in which they were found. What has a fault is missing above.

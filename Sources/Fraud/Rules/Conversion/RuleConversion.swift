@@ -20,11 +20,13 @@ package struct RuleConversion {
     private static let source = RuleSource.stored(in: .v0_5)
 
     package private(set) var text: String
-    /// Nil if the stored text does not compile.
-    let stored: RuleProgram?
+    /// Nil if the stored text needs no change, or does not compile.
+    private(set) var stored: RuleProgram?
 
     package init(_ storedText: String) {
         text = storedText
+        // No payment is decided while a node converts, and most texts need not be compiled.
+        guard Self.mayNeedChange(storedText) else { return }
         stored = try? RuleProgram(yaml: storedText, source: Self.source)
         guard let stored else { return }
         replaceImpliedEuroTable(in: stored)
@@ -32,6 +34,12 @@ package struct RuleConversion {
         if stored.language == .first { leaveFirstLanguage(of: stored) }
         // The rules must go on deciding. A stored text that names its language still compiles.
         if (try? RuleProgram(yaml: text)) == nil { text = stored.text(toStoreIn: .v0_6) }
+    }
+
+    private static func mayNeedChange(_ text: String) -> Bool {
+        guard let document = try? RuleDocument(yaml: text, source: source) else { return false }
+        return document.language == .first || text.contains("amounts.euro")
+            || document.counters.contains { $0.entries["capacity"] != nil }
     }
 
     private mutating func edit(_ change: (YAMLText) -> String?) {
@@ -47,8 +55,8 @@ package struct RuleConversion {
     }
 
     private mutating func removeCapacities() {
-        for name in counterNames {
-            editCounter(name) { yaml, counter in yaml.removing("capacity", from: counter) }
+        for counter in document?.counters ?? [] where counter.entries["capacity"] != nil {
+            editCounter(counter.name) { yaml, counter in yaml.removing("capacity", from: counter) }
         }
     }
 
@@ -84,7 +92,7 @@ package struct RuleConversion {
 
     /// Only in the conditions that don't compile otherwise.
     private mutating func readAsBareNumbers(_ counters: [String]) {
-        guard !counters.isEmpty, let document else { return }
+        guard !counters.isEmpty, (try? RuleProgram(yaml: text)) == nil, let document else { return }
         let compiler = RuleCompiler(document)
         for (index, rule) in document.rules.enumerated() where !compiler.faults(of: rule, in: document).isEmpty {
             let condition = rule.when.text.replacing(/counters\.([A-Za-z0-9_]+)/) { match in

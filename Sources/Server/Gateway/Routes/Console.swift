@@ -1,5 +1,5 @@
 import API
-import CConsole
+import CEmbeddedFiles
 import Glibc
 import HTTPTypes
 import NIOCore

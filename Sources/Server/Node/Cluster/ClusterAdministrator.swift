@@ -20,7 +20,7 @@ final class ClusterAdministrator: NodePart {
 
     let core: NodeCore
     private let membershipManager: MembershipManager
-    private let upgrade: Upgrade
+    let upgrade: Upgrade
     private let waiters = Mutex<(last: UInt64, open: [UInt64: Waiter])>((UInt64.random(in: 0...(.max / 2)), [:]))
     private let isInMaintenance: Mutex<Bool>
 

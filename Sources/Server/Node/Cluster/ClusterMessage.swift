@@ -15,12 +15,12 @@ package enum ClusterMessage: Codable, Equatable, Sendable {
     /// Sent by a node with an empty disk that asks to join, and by a member that is not where the membership says: the
     /// addresses where it is reached, and the `ClusterVersion` that it knows.
     /// `timeline` is the root of the timeline that its database holds.
-    case application(address: String, url: String, version: UInt8?, timeline: String? = nil)
+    case application(address: String, url: String, version: UInt8, timeline: String? = nil)
     /// Why the node is not admitted yet. With an index: the node is not in the committed membership of that entry.
     case answer(reason: String, membershipIndex: UInt64? = nil)
     /// Sent regularly by each member to the leader: whether the member could take over the leadership, and the addresses
     /// of members, by their ids, that it reaches elsewhere than the membership says.
-    case readiness(Bool, version: UInt8?, relocated: [String: String]? = nil, hasBackupTarget: Bool? = nil)
+    case readiness(Bool, version: UInt8, relocated: [String: String]? = nil, hasBackupTarget: Bool? = nil)
     /// Sent regularly to the leader by a node whose state is lost. See `StateRecovery`.
     case stateIsLost
     /// The leader's answer: the other voters are a majority that is up to date.

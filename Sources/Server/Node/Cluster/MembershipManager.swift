@@ -55,7 +55,7 @@ actor MembershipManager: NodePart {
     /// Called when a node asks to be admitted, or a member has moved.
     ///
     /// - Parameter version: the `ClusterVersion` that it knows. A node that names none is refused.
-    func applied(_ applicant: NodeID, address: String, url: String, version: UInt8?, timeline: String?) async {
+    func applied(_ applicant: NodeID, address: String, url: String, version: UInt8, timeline: String?) async {
         guard let address = PeerAddress(address) else { return }
         let contact = MemberContact(address: address, url: url)
         guard contact.isBounded else { return }
@@ -66,7 +66,7 @@ actor MembershipManager: NodePart {
         // Version and timeline are known once the earlier terms are folded. The node asks again.
         guard leadsWithCurrentState else { return }
         let needed = coordinator.clusterVersion
-        guard let version, version >= needed.rawValue else {
+        guard version >= needed.rawValue else {
             let reason =
                 "the cluster was upgraded to version \(needed): start this node with that version or a later one"
             replica.send(ClusterMessage.answer(reason: reason).frame(), to: applicant)

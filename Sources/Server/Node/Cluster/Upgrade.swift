@@ -6,7 +6,6 @@ import Ledger
 import Logging
 package import Raft
 import Replica
-import Services
 import Synchronization
 
 /// Raises the cluster's version once every member knows the new one: see `ClusterVersion`.
@@ -14,13 +13,26 @@ final class Upgrade: NodePart {
     let core: NodeCore
     private let members = Mutex(MemberVersions())
     private let hasLookedAtLog = Atomic(false)
-    private let hasRespelledLists = Atomic(false)
+    /// By the number of the active rules, because finding them compiles the text several times.
+    private let knownChanges = Mutex<(rules: UInt64, sentences: [String])?>(nil)
 
     init(_ core: NodeCore) { self.core = core }
 
-    /// - Parameter version: nil for the first release, which does not say.
-    func heard(from member: NodeID, version: UInt8?) {
+    func heard(from member: NodeID, version: UInt8) {
         members.withLock { $0.heard(from: member, version: version, now: .now) }
+    }
+
+    /// A sentence for each rule that will decide differently after the finish; nil if there is none.
+    var changes: [String]? {
+        let registry = coordinator.known(\.registry)
+        guard registry.version < .latest else { return nil }
+        let sentences = knownChanges.withLock { known in
+            if let known, known.rules == registry.activeRules { return known.sentences }
+            let found = registry.changesByRuleConversion
+            known = (registry.activeRules, found)
+            return found
+        }
+        return sentences.isEmpty ? nil : sentences
     }
 
     /// At the leader. Throws a conflict that names the members which are not ready.
@@ -37,12 +49,15 @@ final class Upgrade: NodePart {
         guard reasons.isEmpty else {
             throw .conflict(code: .upgradeUnderWay, detail: reasons.joined(separator: "; "))
         }
+        let changes = changes
         let change = VersionChange(to: version, timeline: .random())
         let index = LogIndex(try await coordinator.change(change, by: Author(author)).index)
         history.record(
             .upgrade, term: replica.overview.status.term, index: index, "from \(before) to \(version) by \(author)")
         logger.notice("the upgrade is finished", metadata: ["version": "\(version)", "index": "\(index)"])
-        return UpgradeReceipt(from: "\(before)", to: "\(version)", index: index.rawValue)
+        var receipt = UpgradeReceipt(from: "\(before)", to: "\(version)", index: index.rawValue)
+        receipt.changes = changes
+        return receipt
     }
 
     private var reasonsNotReady: [String] {
@@ -54,7 +69,6 @@ final class Upgrade: NodePart {
     func tick() {
         guard coordinator.known(\.isCurrent) else { return }
         dropUnconvertedEntries()
-        if leadsWithCurrentState { respellLists() }
     }
 
     /// A new member would get the log from its first entry, and could not apply that. Without it, it gets a snapshot.
@@ -75,24 +89,6 @@ final class Upgrade: NodePart {
             }
         }
     }
-
-    /// Brings the first release's lists into the form of today's payments. Returns at once, because the ticks must go on.
-    private func respellLists() {
-        guard !hasRespelledLists.exchange(true, ordering: .relaxed) else { return }
-        Task { [self] in
-            do throws(BackendError) {
-                try await coordinator.lists.respellLists()
-            } catch {
-                switch error {
-                // After a start the leader may still be reading its log. The next tick tries again.
-                case .unavailable, .overloaded, .deadlineExceeded: hasRespelledLists.store(false, ordering: .relaxed)
-                default:
-                    logger.warning(
-                        "old entries of lists may match no payment", metadata: ["reason": "\(error)"])
-                }
-            }
-        }
-    }
 }
 
 /// What members say of the version that they know.
@@ -104,9 +100,9 @@ package struct MemberVersions {
 
     package init() {}
 
-    package mutating func heard(from member: NodeID, version: UInt8?, now: ContinuousClock.Instant) {
+    package mutating func heard(from member: NodeID, version: UInt8, now: ContinuousClock.Instant) {
         heard = heard.filter { now - $0.value.at <= Self.validity }
-        heard[member] = (version ?? ClusterVersion.initial.rawValue, now)
+        heard[member] = (version, now)
     }
 
     /// Why the cluster's version may not rise yet, member by member.

@@ -112,8 +112,7 @@ public struct ListService: LedgerService {
         return details
     }
 
-    /// The same entries as version 0.1 has spelled them. They need the same end: `respellLists` would bring back an entry
-    /// that is left in its old spelling alone.
+    /// The same entries in the other spellings that the list has stored. They get the same reason and the same end.
     func otherSpellings(
         of values: [ListedValue], _ entries: [String], in list: DetectionRegistry.ValueList
     ) throws(BackendError) -> [ListedValue] {
@@ -121,28 +120,7 @@ public struct ListService: LedgerService {
         return try ownKeys(entries, in: list).filter { !known.contains($0) }.compactMap { list[$0]?.value }
     }
 
-    /// Version 0.1 stored entries as they were typed, and payments come in their normal form now. Adds the entries that
-    /// are missing in that form.
-    public func respellLists() async throws(BackendError) {
-        let registry = try await coordinator.registry.current().registry
-        for name in registry.listNames {
-            guard let list = registry.list(name), [.user, .merchant, .device].contains(list.kind) else { continue }
-            var missing: [String] = []
-            for value in list.page(offset: 0, limit: list.count) where !value.value.sealed.isEmpty {
-                let text = try open(value.value.sealed, value.value.key)
-                guard let form = try? self.form(of: text, list.kind), !form.utf8.elementsEqual(text.utf8),
-                    list[keys(form, list.kind)[0]] == nil
-                else { continue }
-                missing.append(form)
-            }
-            for start in stride(from: 0, to: missing.count, by: 10_000) {
-                _ = try await coordinator.registry.change(
-                    .addToList(name, entries: Array(missing[start...].prefix(10_000))), author: "redoubt")
-            }
-        }
-    }
-
-    /// The keys under which the list has the entries, which may be spelled as version 0.1 stored them. A missing entry has
+    /// The keys under which the list has the entries, which may be stored in another spelling. A missing entry has
     /// a key too, so that preconditions notice it.
     func ownKeys(_ entries: [String], in list: DetectionRegistry.ValueList) throws(BackendError) -> [UInt64] {
         var all: [UInt64] = []
@@ -166,7 +144,7 @@ public struct ListService: LedgerService {
         }
     }
 
-    /// Version 0.3 stored a text as it was given, and a domain in either spelling.
+    /// A stored text may be as it was given, and a stored domain in either spelling.
     private func textKeys(of text: String, _ kind: ListKind) -> [UInt64] {
         let spellings = ((try? kind.meanings(of: text)) ?? []).flatMap(kind.spellings) + [text]
         var seen = Set<UInt64>()
@@ -200,17 +178,7 @@ public struct ListService: LedgerService {
         }
     }
 
-    /// The value's own key first. A merchant is found by its id and by its name. None: no code.
-    private func keys(_ text: String, _ kind: ListKind) -> [UInt64] {
-        switch kind {
-        case .user: [blindIndex.index(text, in: .user)]
-        case .merchant: [blindIndex.merchant(id: text), blindIndex.merchant(name: text)]
-        case .device: [blindIndex.index(text, in: .device)]
-        case .country: CountryTag(text).map { [UInt64($0.rawValue)] } ?? []
-        case .currency: CurrencyTag(text).map { [UInt64($0.rawValue)] } ?? []
-        default: kind.entry(text, blindIndex.field).map { [$0.key] } ?? []
-        }
-    }
+    private func keys(_ text: String, _ kind: ListKind) -> [UInt64] { ListedValue.keys(of: text, kind, blindIndex) }
 }
 
 extension ListSummary {

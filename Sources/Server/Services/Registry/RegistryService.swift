@@ -136,8 +136,8 @@ public struct RegistryService: LedgerService {
         let lists = coordinator.lists
         switch change {
         case .putRules(let text, let comment, let expecting):
-            _ = try RuleService.program(text)
-            return (.putRules(text: text, comment: comment, restores: nil, expecting: expecting), nil)
+            let stored = try RuleService.program(text).text(toStoreIn: coordinator.clusterVersion)
+            return (.putRules(text: stored, comment: comment, restores: nil, expecting: expecting), nil)
         case .putRates(let rates): return (.putRates(rates), nil)
         case .changePlaceholders(let change):
             return (.changePlaceholders(change), nil)

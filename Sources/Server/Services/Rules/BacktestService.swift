@@ -69,9 +69,7 @@ public final class BacktestService: LedgerService {
         var program: RuleProgram?
         switch request.rules {
         case .text(let text): program = try RuleService.program(text)
-        case .version(let number):
-            program = try RuleService.program(
-                try await coordinator.rules.rules(version: number).rules ?? "", isStored: true)
+        case .version(let number): program = try await coordinator.rules.program(version: number)
         case .asTheyWere: break
         }
         return try start(request, rules: program)

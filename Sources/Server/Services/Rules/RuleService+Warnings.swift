@@ -18,15 +18,20 @@ extension RuleService {
     /// Adds the same to the receipt of a change. It reads the stored versions, so a repeated request gets the same answer.
     func addFindings(to receipt: inout ChangeReceipt) async {
         let registry = await latestRegistry()
-        guard let program = Self.text(version: receipt.version, registry).flatMap(examine) else { return }
+        guard let program = Self.text(version: receipt.version, registry).flatMap({ examine($0, registry) }) else {
+            return
+        }
         receipt.warnings = warnings(of: program, registry) + Self.inputWarnings(for: program, registry)
         guard receipt.changed else { return receipt.removedRules = [] }
-        let earlier = Self.text(version: receipt.version - 1, registry).flatMap { try? RuleProgram(yaml: $0) }
+        let earlier = Self.text(version: receipt.version - 1, registry).flatMap {
+            try? RuleProgram(yaml: $0, source: registry.ruleSource)
+        }
         receipt.removedRules = earlier.map(program.removedRules)
     }
 
     func warnings(inStored text: String) -> [RuleWarning]? {
-        examine(text).map { warnings(of: $0, coordinator.known(\.registry)) }
+        let registry = coordinator.known(\.registry)
+        return examine(text, registry).map { warnings(of: $0, registry) }
     }
 
     /// Only a stored model that does not carry the declarations of its inputs can lack one.
@@ -44,13 +49,14 @@ extension RuleService {
         (try? await coordinator.registry.current().registry) ?? coordinator.known(\.registry)
     }
 
-    private static func text(version: UInt64, _ registry: DetectionRegistry) -> String? {
-        guard version > 0 else { return RuleProgram.standard(in: registry.version).text }
+    static func text(version: UInt64, _ registry: DetectionRegistry) -> String? {
+        guard version > 0 else { return RuleProgram.standardText }
         return registry.rules.last { $0.number == version }?.text
     }
 
-    private func examine(_ text: String) -> RuleProgram? {
-        try? RuleProgram(yaml: text, warns: true, placeholders: coordinator.intake.placeholders)
+    private func examine(_ text: String, _ registry: DetectionRegistry) -> RuleProgram? {
+        try? RuleProgram(
+            yaml: text, source: registry.ruleSource, warns: true, placeholders: coordinator.intake.placeholders)
     }
 
     private func warnings(of program: RuleProgram, _ registry: DetectionRegistry) -> [RuleWarning] {

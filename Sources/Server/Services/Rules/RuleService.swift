@@ -23,6 +23,14 @@ public struct RuleService: LedgerService {
         return found
     }
 
+    /// The compiled form of a stored version; nil for the active one.
+    func program(version: UInt64?) async throws(BackendError) -> RuleProgram {
+        let registry = try await coordinator.registry.current().registry
+        let number = version ?? registry.activeRules
+        guard let text = Self.text(version: number, registry) else { throw .notFound(what: "rules version \(number)") }
+        return try Self.program(text, source: registry.ruleSource)
+    }
+
     /// Among the payments that this node has scored as leader.
     public func ownHits() async throws(BackendError) -> [RuleVersion.Hits] {
         try await coordinator.read { _, judge in Self.listed(judge.hits) }
@@ -51,7 +59,7 @@ public struct RuleService: LedgerService {
         let (registry, changes) = try await coordinator.registry.current(consistency)
         let shipped = RuleVersion(
             version: 0, active: registry.activeRules == 0, author: "redoubt", comment: "the set that the program ships",
-            createdAt: nil, logIndex: nil, restores: nil, rules: RuleProgram.standard(in: registry.version).text)
+            createdAt: nil, logIndex: nil, restores: nil, rules: RuleProgram.standardText)
         return registry.rules.reversed().map { version in
             RuleVersion(
                 version: version.number, active: version.number == registry.activeRules, author: version.mark.author,
@@ -89,9 +97,8 @@ public struct RuleService: LedgerService {
     private static let listedFaults = 100
 
     /// Throws `invalidRules` with all faults if the text is not a valid rule set.
-    /// - Parameter isStored: the cluster has it already.
     public static func program(
-        _ text: String, isStored: Bool = false, placeholders: Placeholders? = nil
+        _ text: String, source: RuleSource = .new, placeholders: Placeholders? = nil
     ) throws(BackendError) -> RuleProgram {
         guard text.utf8.count <= DetectionRegistry.rulesBytes else {
             throw .invalidRules([
@@ -99,9 +106,10 @@ public struct RuleService: LedgerService {
             ])
         }
         do throws(RuleError) {
-            return try RuleProgram(yaml: text, checksCodes: !isStored, placeholders: placeholders)
+            return try RuleProgram(yaml: text, source: source, checksCodes: source == .new, placeholders: placeholders)
         } catch {
-            let faults = RuleProgram.faults(in: text, checksCodes: !isStored).prefix(Self.listedFaults)
+            let faults = RuleProgram.faults(in: text, source: source, checksCodes: source == .new).prefix(
+                Self.listedFaults)
             throw .invalidRules(faults.map { InputFault(line: $0.line, column: $0.column, detail: $0.reason) })
         }
     }

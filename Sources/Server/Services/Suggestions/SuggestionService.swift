@@ -31,8 +31,7 @@ public final class SuggestionService: LedgerService {
     public func startSuggestions(from: Int64?, to: Int64?) async throws(BackendError) -> SuggestionStatus {
         try coordinator.checkReads()
         try coordinator.checkTables()
-        let text = try await coordinator.rules.rules(version: nil).rules ?? ""
-        let rules = try RuleService.program(text, isStored: true)
+        let rules = try await coordinator.rules.program(version: nil)
         let period = (from ?? 0)..<max(from ?? 0, to ?? RFC3339.maxMicroseconds)
         let refusal = latest.withLock { run -> BackendError? in
             if run.isStopped { return .unavailable(reason: "this node is stopping", retryAfterSeconds: 1) }

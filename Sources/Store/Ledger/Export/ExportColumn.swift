@@ -17,10 +17,6 @@ public enum ExportColumn: Equatable, Sendable {
     /// What became of the payment.
     case course
 
-    /// Its Parquet export takes no other number.
-    public static let countIn0_2 = 23
-    public static let countIn0_3 = 29
-
     /// Programs rely on the positions of the columns, so a new field must follow the course.
     public static let all: [ExportColumn] = {
         let first: [PaymentField] = [

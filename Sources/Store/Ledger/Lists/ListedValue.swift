@@ -1,6 +1,7 @@
 public import Basics
+package import Detection
 import OrderedCollections
-import Security
+package import Security
 
 /// A value in a list: the keyed hashes by which payments match it, and its encrypted text.
 public struct ListedValue: Sendable, Equatable {
@@ -23,6 +24,19 @@ public struct ListedValue: Sendable, Equatable {
         self.key = key
         self.keys = keys
         self.sealed = sealed
+    }
+
+    /// The `keys` of an entry with this text, with its own `key` first. A merchant is found by its id and by its name. The
+    /// result is empty for a country or a currency that is no code.
+    package static func keys(of text: String, _ kind: ListKind, _ blindIndex: BlindIndex) -> [UInt64] {
+        switch kind {
+        case .user: [blindIndex.index(text, in: .user)]
+        case .merchant: [blindIndex.merchant(id: text), blindIndex.merchant(name: text)]
+        case .device: [blindIndex.index(text, in: .device)]
+        case .country: CountryTag(text).map { [UInt64($0.rawValue)] } ?? []
+        case .currency: CurrencyTag(text).map { [UInt64($0.rawValue)] } ?? []
+        default: kind.entry(text, blindIndex.field).map { [$0.key] } ?? []
+        }
     }
 }
 
