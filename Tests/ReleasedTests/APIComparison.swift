@@ -9,8 +9,18 @@ struct APIComparison {
     private let new: Node
     private(set) var losses: [String] = []
 
-    init(from old: String, to new: String) throws {
-        self.old = try Yams.compose(yaml: old) ?? [:]
+    /// - Parameter removed: parts of the earlier description that may go. Each has the keys that lead to it, with spaces
+    ///   between them.
+    init(from old: String, to new: String, without removed: Set<String> = []) throws {
+        var earlier = try Yams.compose(yaml: old) ?? [:]
+        for keys in removed.sorted() {
+            if let rest = earlier.removing(keys.split(separator: " ").map(String.init)[...]) {
+                earlier = rest
+            } else {
+                losses.append("\(keys) was never there")
+            }
+        }
+        self.old = earlier
         self.new = try Yams.compose(yaml: new) ?? [:]
         for (path, item) in self.old["paths"].entries {
             guard let now = self.new["paths"]?[path] else {
@@ -201,6 +211,24 @@ extension Node {
         let found = reference.split(separator: "/").dropFirst().reduce(Optional(self)) { $0?[String($1)] }
         precondition(found != nil, "\(reference) leads nowhere")
         return resolved(found)
+    }
+
+    /// A copy without the entry that these keys lead to; nil if there is none. A property also leaves the list of the
+    /// required ones.
+    fileprivate func removing(_ keys: ArraySlice<String>) -> Node? {
+        guard var mapping, let first = keys.first, let key = mapping.keys.first(where: { $0.text == first }) else {
+            return nil
+        }
+        if keys.count == 1 {
+            mapping[key] = nil
+            return .mapping(mapping)
+        }
+        guard let rest = mapping[key]?.removing(keys.dropFirst()) else { return nil }
+        mapping[key] = rest
+        if first == "properties", keys.count == 2, let required = mapping["required"] {
+            mapping["required"] = Node(required.array().filter { $0.text != keys.last })
+        }
+        return .mapping(mapping)
     }
 
     /// Of a scalar; of anything else an empty text.

@@ -1,26 +1,30 @@
 import Testing
 
-@Suite struct `The API of each release` {
-    @Test(arguments: Release.all) func `is there, down to the last field`(release: Release) throws {
+@Suite struct `The API of the last release` {
+    private let released: String
+
+    init() throws { released = try Release.last.text("openapi.yaml") }
+
+    @Test func `is there, down to the last field`() throws {
         let today = try #require(Repository.files(in: "Sources").first { $0.hasSuffix("/openapi.yaml") })
-        let comparison = try APIComparison(from: release.text("openapi.yaml"), to: Repository.text(today))
+        let comparison = try APIComparison(
+            from: released, to: Repository.text(today), without: Removal.entries(of: "openapi.yaml"))
         for loss in comparison.losses { Issue.record("\(loss)") }
     }
 
     /// A comparison that overlooks something would let it go.
     @Test func `is missed where something goes`() throws {
-        let released = try Release.first.text("openapi.yaml")
         var changed = released
         let changes = [
             ("  /rules/history:", "  /rules/past:", "/rules/history is gone"),
             ("operationId: getLists", "operationId: lists", "GET /lists: has another operationId"),
             ("security: [], responses", "responses", "GET /health/live: needs a token"),
             ("name: decision\n          in: query", "name: verdict\n          in: query", "query decision is gone"),
-            ("name: If-Match\n", "name: If-Match\n          required: true\n", "header If-Match is required"),
+            ("- name: If-Match\n", "- name: If-Match\n          required: true\n", "header If-Match is required"),
             ("\"202\":\n          description: It has begun", "\"201\":\n          description: Begun", "202 is gone"),
-            ("device_id: { type: [string, \"null\"], minLength: 1", "device: { type: string", "body.device_id is gone"),
+            ("merchant: { type: [string, \"null\"], minLength: 1", "shop: { type: string", "body.merchant is gone"),
             ("required: [url]", "required: [url, secret]", "body must have secret"),
-            ("user_id: { type: string, minLength", "user_id: { type: integer, minLength", "user_id has another type"),
+            ("type: [string, integer, \"null\"]", "type: [string, \"null\"]", "body.user_id has another type"),
             ("mean_amount_eur: { type: number", "mean_amount_eur: { type: string", "mean_amount_eur has another type"),
             ("required: [a, b, difference]", "required: [a, b]", "GET /models/compare: 200 may lack a field"),
             ("{ enum: [assign, confirm, dismiss, note] }", "{ enum: [assign, note] }", "body.action has fewer values"),
@@ -38,15 +42,36 @@ import Testing
         for (_, _, loss) in changes { #expect(losses.contains { $0.contains(loss) }, "\(loss)") }
     }
 
+    @Test func `may lose only what is declared`() throws {
+        let changed = released.replacing("  reviews:\n", with: "  review:\n")
+            .replacing("  /rules/history:", with: "  /rules/past:")
+        let declared: Set = ["paths /rules/history", "paths /nowhere"]
+        let losses = try APIComparison(from: released, to: changed, without: declared).losses
+        #expect(!losses.contains("/rules/history is gone"))
+        #expect(losses.contains("GET /alerts/{id}: 200.reviews is gone"))
+        #expect(losses.contains("paths /nowhere was never there"))
+    }
+
     @Test func `may answer in another form only to a new parameter`() throws {
-        let today = try Repository.text("Sources/Base/API/openapi.yaml")
-        let changed = today.replacing("x-only-with: query dry_run", with: "x-only-with: header Prefer")
-        let losses = try APIComparison(from: Release.first.text("openapi.yaml"), to: changed).losses
-        #expect(losses.contains("POST /transactions: 200 may lack a field"))
+        func api(parameters: String, answer: String) -> String {
+            """
+            paths:
+              /orders:
+                post:
+                  parameters: [\(parameters)]
+                  responses: { "200": { content: { application/json: { schema: \(answer) } } } }
+            """
+        }
+        let dryRun = "{ name: dry_run, in: query }"
+        let receipt = "{ type: object, required: [id] }"
+        let both = "{ oneOf: [\(receipt), { type: object, x-only-with: query dry_run }] }"
+        let later = api(parameters: dryRun, answer: both)
+        #expect(try APIComparison(from: api(parameters: "", answer: receipt), to: later).losses == [])
+        let losses = try APIComparison(from: api(parameters: dryRun, answer: receipt), to: later).losses
+        #expect(losses == ["POST /orders: 200 may lack a field"])
     }
 
     @Test func `may get more`() throws {
-        let released = try Release.first.text("openapi.yaml")
         let more = released.replacing("  /rules/history:", with: "  /rules/new: {}\n  /rules/history:")
             .replacing("maxItems: 10000", with: "maxItems: 20000")
             .replacing("required: [a, b, difference]", with: "required: [a, b, difference, c]")

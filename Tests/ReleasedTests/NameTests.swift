@@ -3,13 +3,10 @@ import Testing
 import Yams
 
 /// What people and programs call things by.
-@Suite struct `Names of each release` {
-    private static func lines(_ list: String, of release: Release) throws -> [[String]] {
-        try release.text(list).split(separator: "\n").filter { !$0.hasPrefix("#") }
-            .map { $0.split(separator: " ").map(String.init) }
-    }
+@Suite struct `Names of the last release` {
+    private let release = Release.last
 
-    /// The largest place, which every release asks about twice.
+    /// The largest place, which two tests ask about.
     private static let sources = words(in: "Sources")
 
     private static func words(in place: String) -> Set<String> {
@@ -31,21 +28,23 @@ import Yams
         return words
     }
 
-    @Test(arguments: Release.all) func `occur where they did`(release: Release) throws {
-        let places = Dictionary(grouping: try Self.lines("names.txt", of: release)) { $0[0] }.mapValues {
+    @Test func `occur where they did`() throws {
+        let places = Dictionary(grouping: try release.lines("names.txt")) { $0[0] }.mapValues {
             $0.flatMap { $0.dropFirst() }
         }
+        let removed = try Removal.entries(of: "names.txt")
         for (place, names) in places {
             // A single file is a script that people run.
             #expect(Repository.isExecutable(place), "\(place) is gone")
-            let missing = Set(names).subtracting(place == "Sources" ? Self.sources : Self.words(in: place))
+            let today = place == "Sources" ? Self.sources : Self.words(in: place)
+            let missing = Set(names).subtracting(removed).subtracting(today)
             #expect(missing.isEmpty, "\(place)")
         }
     }
 
-    @Test(arguments: Release.all) func `include metrics`(release: Release) throws {
-        let names = try Self.lines("metrics.txt", of: release).map { $0[1] }
-        let missing = Set(names).subtracting(Self.sources)
+    @Test func `include metrics`() throws {
+        let names = try release.lines("metrics.txt").map { $0[1] }
+        let missing = try Set(names).subtracting(Removal.entries(of: "metrics.txt")).subtracting(Self.sources)
         #expect(missing.isEmpty)
     }
 
@@ -68,7 +67,7 @@ import Yams
         }
     }
 
-    @Test(arguments: Release.all) func `include containers with their volumes and ports`(release: Release) throws {
+    @Test func `include containers with their volumes and ports`() throws {
         let before = try Composition(release.text("docker-compose.yml"))
         let now = try Composition(Repository.text("docker-compose.yml"))
         #expect(before.volumes.subtracting(now.volumes).isEmpty)
@@ -76,7 +75,7 @@ import Yams
     }
 
     /// People have a copy of .env.template: what is in it still counts, and nothing else is needed.
-    @Test(arguments: Release.all) func `include settings of containers`(release: Release) throws {
+    @Test func `include settings of containers`() throws {
         let settings = Set(try release.text("env.template").matches(of: /(?m)^(\w+)=/).map(\.output.1))
         let composition = try Repository.text("docker-compose.yml")
         let used = Set(composition.matches(of: /\$\{(\w+)/).map(\.output.1))

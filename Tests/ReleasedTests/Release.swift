@@ -1,12 +1,14 @@
 import Foundation
 import Testing
 
-/// A released version, and the folder with what it offered. Those files never change.
-struct Release: CustomTestStringConvertible {
-    static let first = Release(version: "0.1.0")
-    static let all: [Release] = Repository.files(in: "Tests/ReleasedTests").compactMap { path in
-        path.wholeMatch(of: /Tests\/ReleasedTests\/([\d.]+)\/README.md/).map { Release(version: String($0.1)) }
-    }
+/// A released version and its folder, which has what it stored. The folder of the last release also has what it offered.
+struct Release {
+    /// The oldest first.
+    static let all: [Release] = Repository.files(in: "Tests/ReleasedTests")
+        .compactMap { $0.wholeMatch(of: /Tests\/ReleasedTests\/([\d.]+)\/README.md/).map { String($0.1) } }
+        .sorted { $0.compare($1, options: .numeric) == .orderedAscending }
+        .map { Release(version: $0) }
+    static let last = all[all.count - 1]
 
     /// The oldest first.
     static func versionsInChangelog() throws -> [String] {
@@ -15,11 +17,15 @@ struct Release: CustomTestStringConvertible {
 
     let version: String
 
-    var testDescription: String { version }
-
     func path(_ name: String) -> String { "Tests/ReleasedTests/\(version)/\(name)" }
 
     func text(_ name: String) throws -> String { try Repository.text(path(name)) }
+
+    /// The words of each line of a list, without the comments.
+    func lines(_ list: String) throws -> [[String]] {
+        try text(list).split(separator: "\n").filter { !$0.hasPrefix("#") }
+            .map { $0.split(separator: " ").map(String.init) }
+    }
 }
 
 @Suite struct `The releases` {

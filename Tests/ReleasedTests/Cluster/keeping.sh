@@ -12,7 +12,16 @@ chmod 711 "$work"
 export REDOUBT_HOME=$work/store REDOUBT_PORT_OFFSET=${REDOUBT_PORT_OFFSET:-4000}
 # A process that a script starts beside the cluster.
 receiver=
-trap '"$repository/cluster/down" --wipe >/dev/null || true; kill "$receiver" 2>/dev/null || true; rm -rf -- "$work"' EXIT
+# The file systems that a script mounts in the cluster's folder.
+mounts=()
+clean_up() {
+    local folder
+    for folder in "${mounts[@]}"; do umount --lazy "$folder" || true; done
+    "$repository/cluster/down" --wipe >/dev/null || true
+    kill "$receiver" 2>/dev/null || true
+    rm -rf -- "$work"
+}
+trap clean_up EXIT
 # shellcheck source=cluster/lib.sh
 source "$repository/cluster/lib.sh"
 # shellcheck source=cluster/nodes.sh
@@ -97,6 +106,9 @@ counts_question() {
     } | "/transactions?dry_run=true \(.)"'
 }
 
+# wait_for_counters: waits until the leader has filled all new counters.
+wait_for_counters() { await /counters 'all(.counters[]; .filling | not)'; }
+
 # ask FILE: keeps in the file what the nodes answer to the questions on standard input, one a line. It leaves out what
 # changes with the date, the brokers or the next entry.
 ask() {
@@ -129,15 +141,13 @@ keep_digest() {
     await /cluster/backup ".log.index >= $index"
 }
 
-# pack FOLDER: stops the cluster, and writes store.tar.xz. Before it, `redoubt cluster snapshot --node 1`, `dump 2` and
-# `dump 3` must have run, in that order, and some entries must have followed.
+# pack FOLDER: stops the cluster, and writes store.tar.xz. Before it, `dump 2` and `dump 3` must have run, and some entries
+# must have followed.
 #
-# The nodes are kept in three states that a later version must be able to start from: node 1 as it was stopped; node 2 with
-# a PostgreSQL that has lost the last transactions, which are in its log; node 3 in the middle of a snapshot's installation.
-# If the state has records, node 3 is like node 2: a real installation has gathered them before, and a copied file has not.
+# The nodes are kept in two states that a later version must be able to start from: node 1 as it was stopped, and nodes 2
+# and 3 with a PostgreSQL that has lost the last transactions, which are in their logs.
 pack() {
     local number segment copy=$work/copy
-    local -a snapshots=("$(node_directory 1)"/data/snapshots/kept/*.snapshot)
     for number in "${NODES[@]}"; do stop_node "$number"; done
     dump 1
     "$repository/cluster/down"
@@ -145,10 +155,6 @@ pack() {
     mkdir "$copy"
     (cd "$BASE" && cp -a --parents cluster-id nodes port-offset keys/{sealing.key,backup.key,token.secret,postgres.password} \
         backups node-?/data node-?/postgres.sql "$copy")
-    if ! compgen -G "$copy/node-1/data/checkpoints/*.records" >/dev/null; then
-        # Under the name that a snapshot has while a node receives it.
-        cp "${snapshots[-1]}" "$copy/node-3/data/snapshots/incoming-1.part"
-    fi
     # Segments of the log are mostly zeros.
     for segment in "$copy"/node-?/data/log/*.segment; do fallocate --dig-holes "$segment"; done
     (cd "$copy" && tar -c --sparse --sort=name --owner=0 --group=0 -- *) | xz -9e >"$1/store.tar.xz"

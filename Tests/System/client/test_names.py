@@ -1,4 +1,4 @@
-"""The client still has every class, function, parameter and field that a release had."""
+"""The client still has every class, function, parameter and field that the last release had."""
 
 from __future__ import annotations
 
@@ -8,10 +8,8 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import Any
 
+import pinned
 import redoubt
-from programs import REPOSITORY
-
-RELEASES = REPOSITORY / "Tests/ReleasedTests"
 
 
 def parameters(name: str, function: Any) -> Iterator[str]:
@@ -41,15 +39,13 @@ def describe(name: str, thing: Any) -> Iterator[str]:
 def offered() -> set[str]:
     things = {name: getattr(redoubt, name) for name in redoubt.__all__}
     client = redoubt.Client("https://127.0.0.1", token="t")
-    for name in ("payments", "labels", "outcomes", "alerts", "cases", "counters", "placeholders"):
+    for name in ("payments", "labels", "outcomes", "alerts", "cases", "counters", "placeholders", "allowances"):
         things[name] = type(getattr(client, name))
     return {line for name, thing in things.items() for line in describe(name, thing) if "cluster" not in line}
 
 
 class Released(unittest.TestCase):
     def test_nothing_is_gone(self) -> None:
-        files = list(RELEASES.glob("*/client.txt"))
-        self.assertTrue(files)
-        for file in files:
-            with self.subTest(file.parent.name):
-                self.assertEqual(set(file.read_text().splitlines()) - offered(), set())
+        released = set(pinned.lines("client.txt")) - pinned.removed("client.txt")
+        self.assertTrue(released)
+        self.assertEqual(released - offered(), set())

@@ -1,13 +1,13 @@
-"""The Node client still has every class, function, option and field that a release had, in its code and its types."""
+"""The Node client still has every class, function, option and field of the last release, in its code and its types."""
 
 from __future__ import annotations
 
 import unittest
 from pathlib import Path
 
+import pinned
 from programs import REPOSITORY, run
 
-RELEASES = REPOSITORY / "Tests/ReleasedTests"
 LIST_NAMES = 'source "$0"; install_typescript >&2; node "$@" "$TOOLS/typescript/typescript"'
 
 
@@ -18,9 +18,6 @@ def offered() -> set[str]:
 
 class Released(unittest.TestCase):
     def test_nothing_is_gone(self) -> None:
-        files = list(RELEASES.glob("*/node-client.txt"))
-        self.assertTrue(files)
-        today = offered()
-        for file in files:
-            with self.subTest(file.parent.name):
-                self.assertEqual(set(file.read_text().splitlines()) - today, set())
+        released = set(pinned.lines("node-client.txt")) - pinned.removed("node-client.txt")
+        self.assertTrue(released)
+        self.assertEqual(released - offered(), set())

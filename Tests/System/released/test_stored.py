@@ -10,20 +10,28 @@ import shutil
 import time
 from pathlib import Path
 
+import pinned
 from clusters import NODES, ClusterTest
+from pinned import LAST_RELEASE, RELEASES
 from programs import REPOSITORY, only_full
 from waiting import eventually
 
-RELEASES = REPOSITORY / "Tests/ReleasedTests"
 # A release's folder has a stored cluster, and its subfolders have further ones.
 STORES = [archive.parent for archive in RELEASES.glob("**/store.tar.xz")]
-NEWEST = max(RELEASES.glob("[0-9]*"), key=lambda release: [int(number) for number in release.name.split(".")])
+ON_ROCKSDB = RELEASES / "0.5.0/on-rocksdb"
+FIRST_RULES = RELEASES / "0.5.0/first-rule-language"
+# These start as they are, and wait for the finish of the upgrade. All others go through the conversion.
+ROLLING = {LAST_RELEASE, FIRST_RULES}
+# The others need --full. The test with kills opens that of 0.3.0.
+ALWAYS_OPENED = {RELEASES / "0.1.0", RELEASES / "0.4.0", ON_ROCKSDB, *ROLLING}
+
 # Today's version rounds amounts otherwise, and has another measure of a model's precision and drift.
 CONVERTED = {"cluster_version", "sequence_digest", "precision", "psi"}
 CONVERTED |= {"largest_amount_eur", "mean_amount_eur", "log2_amount_mean", "log2_amount_deviation"}
 # These have blocked payments, which earlier versions counted.
 WITH_BLOCKS = {"/users/mallory/profile", "/merchants/books/profile", "/merchants/bakery/profile"}
 FINISHED = "the conversion is finished"
+DELETED = "retention has deleted payments"
 TODAY = (REPOSITORY / "VERSION").read_text().rpartition(".")[0]
 
 
@@ -50,9 +58,55 @@ def lasting(answer):
     return answer
 
 
+def kept_answers(file):
+    """What today's program must still answer of what a release did."""
+    store = file.parent
+    hook = corrected if store.is_relative_to(RELEASES / "0.4.0") else None
+    kept = json.loads(file.read_text(), object_hook=hook)
+    counters = kept.get("/counters", {}).get("counters", [])
+    for counter in counters:
+        del counter["capacity"], counter["evicted"]
+    if store in ROLLING:
+        return kept
+
+    # The conversion rewrites the text of the rules, which `check_rules` compares.
+    for name in ("rules", "warnings"):
+        kept.get("/rules", {}).pop(name, None)
+    # This counter loses its `capacity`, so it is filled again, with a window that ends today.
+    for counter in counters:
+        if counter["name"] == "spent":
+            counter.pop("cells", None)
+            counter.pop("missing_through", None)
+    return kept
+
+
+def rule_texts(cluster):
+    """The text of each stored version, by its number. Version 0 is part of the program."""
+    numbers = [one["version"] for one in cluster.ask("GET", "/rules/history")["versions"] if one["version"] > 0]
+    return {number: cluster.ask("GET", f"/rules?version={number}")["rules"] for number in numbers}
+
+
+def comments(text):
+    return re.findall(r"(?m)(?:^| )(# .*)$", text)
+
+
+def wait_for_counters(cluster):
+    def are_filled():
+        found = [cluster.ask("GET", "/counters", node=node)["counters"] for node in NODES]
+        return not any(counter["filling"] for counters in found for counter in counters)
+
+    eventually("the filling of the counters", are_filled)
+
+
+def pay(cluster, user, **members):
+    payment = {"user_id": user, "amount": "8.50", "currency": "EUR", "merchant": "Books", "location": "DE"} | members
+    return json.loads(cluster.request("POST", "/transactions", json.dumps(payment), {"Prefer": "wait=30"})[1])
+
+
 def released_metrics():
-    lines = [line for file in RELEASES.glob("*/metrics.txt") for line in file.read_text().splitlines()]
-    return {(*words[:2], *sorted(words[2:])) for words in map(str.split, lines) if words[0] != "#"}
+    gone = pinned.removed("metrics.txt")
+    rows = map(str.split, pinned.lines("metrics.txt"))
+    return {(kind, name, *sorted(labels)) for kind, name, *labels in rows if name not in gone}
 
 
 def metrics(cluster):
@@ -90,12 +144,8 @@ class Stored(ClusterTest):
         return cluster
 
     def check_decisions(self, cluster):
-        def pay(user):
-            payment = {"user_id": user, "amount": "8.50", "currency": "EUR", "merchant": "Books", "location": "DE"}
-            return json.loads(cluster.request("POST", "/transactions", json.dumps(payment), {"Prefer": "wait=30"})[1])
-
-        self.assertIn("kept_rule", [reason["code"] for reason in pay("ada")["reasons"]])
-        self.assertEqual(pay("mallory")["decision"], "block")
+        self.assertIn("kept_rule", [reason["code"] for reason in pay(cluster, "ada")["reasons"]])
+        self.assertEqual(pay(cluster, "mallory")["decision"], "block")
 
     def check_kafka(self, cluster):
         def read():
@@ -116,9 +166,10 @@ class Stored(ClusterTest):
 
     def check_answers(self, cluster, store):
         """After a conversion the forgotten customers are back too."""
+        wait_for_counters(cluster)
         for answers in store.glob("answers*.json"):
-            kept = json.loads(answers.read_text(), object_hook=corrected)
-            if store != NEWEST:
+            kept = kept_answers(answers)
+            if store not in ROLLING:
                 for question in [question for question in kept if "dry_run" in question]:
                     self.check_counters(cluster, question, kept.pop(question))
                 kept = {question: lasting(answer) for question, answer in kept.items() if question not in WITH_BLOCKS}
@@ -133,32 +184,76 @@ class Stored(ClusterTest):
         self.assertEqual(counts[1], counts[0], question)
         self.assertEqual(found["decision"], kept["decision"], question)
 
-    def check(self, store):
+    def check_rules(self, cluster, store):
+        """After the conversion or the finish, all texts are in today's language, and have kept their comments."""
+        texts = rule_texts(cluster)
+        for text in texts.values():
+            self.assertNotRegex(text, r"(?m)^version: 1\b|\bcapacity:")
+        answers = json.loads((store / "answers.json").read_text())
+        for question in [question for question in answers if question.partition("?")[0] == "/rules"]:
+            kept = answers[question]
+            self.assertEqual(comments(texts[kept["version"]]), comments(kept["rules"]), question)
+
+    def start_stored(self, store):
+        """Restores its backup, starts it, and compares its answers. It takes no payments."""
         cluster = self.open(store)
         backups = cluster.home / "backups"
         if backups.exists():
             self.check_backup(cluster, store, shutil.copytree(backups, self.target))
         cluster.script("up", "--no-sample", "--kafka", "mock", "--backup", backups)
+        logs = "".join(cluster.log(node) for node in NODES)
+        self.assertEqual(FINISHED in logs, store not in ROLLING, "whether the data was converted")
+        self.assertEqual(DELETED in logs, store == ON_ROCKSDB, f"whether a node says that {DELETED}")
         self.check_answers(cluster, store)
         cluster.digest()
-        if store != NEWEST and (store / "backup-digest").exists():
-            # The conversion asks for a full backup.
-            cluster.wait_for("full", int((store / "backup-digest").read_text().split()[0]) + 1)
-        self.check_decisions(cluster)
-        self.check_kafka(cluster)
-        if store == NEWEST:
-            self.check_metrics(cluster)
+        return cluster
 
+    def finish(self, cluster, store):
         receipt = cluster.redoubt("cluster", "upgrade", "finish")
-        self.assertEqual([receipt["from"], receipt["to"]], [NEWEST.stem if store == NEWEST else TODAY, TODAY])
+        self.assertEqual([receipt["from"], receipt["to"]], [LAST_RELEASE.stem if store in ROLLING else TODAY, TODAY])
+        wait_for_counters(cluster)
+        self.assertFalse(cluster.ask("GET", "/cluster").get("upgrade_changes"))
+        self.check_rules(cluster, store)
         self.check_decisions(cluster)
         cluster.digest()
         self.assertEqual(cluster.redoubt("rules", "backtest", "--version", "as-they-were")["state"], "finished")
 
+    def check(self, store):
+        cluster = self.start_stored(store)
+        if store not in ROLLING and (store / "backup-digest").exists():
+            # The conversion asks for a full backup.
+            cluster.wait_for("full", int((store / "backup-digest").read_text().split()[0]) + 1)
+        self.assertFalse(cluster.ask("GET", "/cluster").get("upgrade_changes"))
+        self.check_decisions(cluster)
+        self.check_kafka(cluster)
+        if store == LAST_RELEASE:
+            self.check_metrics(cluster)
+        self.finish(cluster, store)
+
+    def test_the_finish_converts_the_first_rule_language(self):
+        cluster = self.start_stored(FIRST_RULES)
+        self.check_decisions(cluster)
+        large_under_embargo = {"amount": "2000", "location": "KP"}
+        self.assertEqual(pay(cluster, "kim", **large_under_embargo)["decision"], "review")
+        changes = cluster.ask("GET", "/cluster")["upgrade_changes"]
+        for sentence in changes:
+            self.assertRegex(sentence, r"^rule \w+ ")
+        named = {sentence.split()[1] for sentence in changes}
+        self.assertIn("large", named)
+        self.assertNotIn("kept_rule", named)
+
+        self.finish(cluster, FIRST_RULES)
+        self.assertEqual(pay(cluster, "lee", **large_under_embargo)["decision"], "block")
+        texts = rule_texts(cluster)
+        self.assertEqual(set(texts), {1, 2})
+        self.assertIn("when: amount > 500 EUR # In every currency.", texts[1])
+        self.assertRegex(texts[2], r"(?m)^  spent: \{.*\bin: EUR\b")
+        self.assertNotRegex(texts[2], r"(?m)^version:")
+
     def check_backup(self, old, store, backups):
         """Today's program computes from the backup's log the digest that the release had."""
         index, digest = (store / "backup-digest").read_text().split()
-        if store != NEWEST:
+        if store not in ROLLING:
             # That of the tables. The state is converted.
             digest = digest.partition("-")[0]
         new = self.cluster()
@@ -183,6 +278,7 @@ class Stored(ClusterTest):
             cluster.kill_all()
         cluster.script("up", "--no-sample")
         self.check_answers(cluster, store)
+        self.check_rules(cluster, store)
         self.check_decisions(cluster)
         cluster.digest()
 
@@ -224,6 +320,14 @@ class Stored(ClusterTest):
         cluster.kill_all()
 
 
-for store in STORES:
+def add_test(store):
+    def test(self):
+        self.check(store)
+
     name = re.sub(r"\W", "_", str(store.relative_to(RELEASES)))
-    setattr(Stored, f"test_version_{name}", lambda self, store=store: self.check(store))
+    setattr(Stored, f"test_version_{name}", test if store in ALWAYS_OPENED else only_full(test))
+
+
+for store in STORES:
+    if store != FIRST_RULES:
+        add_test(store)

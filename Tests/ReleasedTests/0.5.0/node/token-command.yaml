@@ -1,0 +1,15 @@
+# A login to Kafka with a token from a command.
+cluster_id: local
+node_id: 1
+data_directory: /FILES/data
+peers: { 1: "127.0.0.1:7101" }
+gateway: { listen: "127.0.0.1:8441", certificate: node.crt, private_key: node.key }
+tls: { certificate: node.crt, private_key: node.key, authority: ca.crt }
+postgres: postgresql://redoubt@127.0.0.1/redoubt
+sealing_key: sealing.key
+tokens: { hs256_secret: token.secret, issuer: redoubt }
+kafka:
+  brokers: kafka-1:9092
+  topic: payments
+  tls: {}
+  login: { mechanism: OAUTHBEARER, token_command: cat /FILES/password }
