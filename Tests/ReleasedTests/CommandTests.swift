@@ -35,15 +35,12 @@ import Testing
         return ["REDOUBT_URLS": url, "REDOUBT_CACERT": authority, "REDOUBT_TOKEN": "token"]
     }
 
-    @Test(arguments: programs) func `end with their exit codes`(program: String) async throws {
-        let environment = try Self.lostCluster()
-        let removed = try Removal.entries(of: "exit-codes.txt")
-        for line in try Release.last.text("exit-codes.txt").split(separator: "\n") {
-            let words = line.split(separator: " ").map(String.init)
-            guard words[1] == program, !removed.contains(String(line)) else { continue }
-            let run = try await Program.run(program, Array(words[2...]), environment: environment)
-            #expect("\(run.status)" == words[0], "\(line): \(run.errors)")
-        }
+    /// Each line is a test case, because some commands wait seconds for the lost cluster.
+    @Test(arguments: try Release.last.lines("exit-codes.txt"))
+    func `end with their exit codes`(words: [String]) async throws {
+        guard try !Removal.entries(of: "exit-codes.txt").contains(words.joined(separator: " ")) else { return }
+        let run = try await Program.run(words[1], Array(words[2...]), environment: Self.lostCluster())
+        #expect("\(run.status)" == words[0], "\(run.errors)")
     }
 
     @Test func `find their cluster in the environment`() async throws {
