@@ -101,6 +101,13 @@ let arguments: Target.Dependency = .product(name: "ArgumentParser", package: "sw
 let signals: Target.Dependency = .product(name: "UnixSignals", package: "swift-service-lifecycle")
 let yams: Target.Dependency = .product(name: "Yams", package: "Yams")
 let deque: Target.Dependency = .product(name: "DequeModule", package: "swift-collections")
+let nioCore: Target.Dependency = .product(name: "NIOCore", package: "swift-nio")
+let nioHTTP: Target.Dependency = .product(name: "NIOHTTP1", package: "swift-nio")
+let nioPosix: Target.Dependency = .product(name: "NIOPosix", package: "swift-nio")
+let nioEmbedded: Target.Dependency = .product(name: "NIOEmbedded", package: "swift-nio")
+let nioSSL: Target.Dependency = .product(name: "NIOSSL", package: "swift-nio-ssl")
+let lifecycle: Target.Dependency = .product(name: "ServiceLifecycle", package: "swift-service-lifecycle")
+let coreMetrics: Target.Dependency = .product(name: "CoreMetrics", package: "swift-metrics")
 
 /// The Swift runtime goes into the executable: its calls then cost a node 15 % less processor time than those into shared
 /// libraries, and a machine that runs it needs no toolchain. The toolchain's own linker takes libraries in any order.
@@ -163,8 +170,8 @@ let package = Package(
         // The files inside the program: openapi.yaml, the console, the scripts of cluster/, the default model, VERSION.
         .shim("CEmbeddedFiles"),
 
-        // From the bottom of the house to the top: a module imports only modules above its own line. Each target lists
-        // what its sources import, and the loop at the end of this file adds the indirect dependencies.
+        // From the bottom of the house to the top: a module imports only modules above its own line. It names those directly
+        // below it, and the loop at the end of this file adds what they depend on.
         .module("Base/Basics", optimised: .always),
         // What clients send and get.
         .module("Base/API", ["Basics"], exclude: ["openapi.yaml"], optimised: .never),
@@ -176,182 +183,69 @@ let package = Package(
         .module("Base/Postgres", ["CLibpq", "Basics", logging]),
         .module("Base/Kafka", ["CRdkafka", "CRdkafkaShims", "Basics", logging]),
         // What detectors see of a payment, and the names of its features.
-        .module("Fraud/Events", ["Basics", "Security"], optimised: .always),
+        .module("Fraud/Events", ["Security"], optimised: .always),
         // The state's records as bytes: keys, shards, digests and writes.
-        .module("Fraud/RecordStore", ["Events", "Basics", "CScoring", "CXXHash"], optimised: .always),
-        .module(
-            "Fraud/Rules", ["Events", "Basics", "Security", "CIdn2", "CRegex", yams],
-            optimised: .always),
-        .module("Fraud/Profiles", ["Rules", "RecordStore", "Events", "Basics"], optimised: .always),
-        .module("Fraud/Models", ["Rules", "Events", "Basics", "CScoring"], optimised: .always),
+        .module("Fraud/RecordStore", ["Events", "CScoring", "CXXHash"], optimised: .always),
+        .module("Fraud/Rules", ["Events", "CIdn2", "CRegex", yams], optimised: .always),
+        .module("Fraud/Profiles", ["Rules", "RecordStore"], optimised: .always),
+        .module("Fraud/Models", ["Rules", "CScoring"], optimised: .always),
         // Decides a payment by all of them.
-        .module(
-            "Fraud/Detection", ["Models", "Profiles", "Rules", "RecordStore", "Events", "Basics", yams],
-            optimised: .always),
-        .module(
-            "Files/PaymentTables", ["API", "Tables", "Detection", "Basics", yams]),
-        .module(
-            "Fraud/Training",
-            ["API", "PaymentTables", "Tables", "Replay", "Detection", "Security", "Basics", "COpenBLAS"],
-            optimised: .always),
+        .module("Fraud/Detection", ["Models", "Profiles", yams], optimised: .always),
+        .module("Files/PaymentTables", ["API", "Tables", "Detection", yams]),
+        .module("Fraud/Training", ["PaymentTables", "Replay", "COpenBLAS"], optimised: .always),
         .module("Fraud/Replay", ["Detection"], optimised: .always),
-        .module("Fraud/Generator", ["Detection", "Basics"], optimised: .always),
+        .module("Fraud/Generator", ["Detection"], optimised: .always),
         .module("Consensus/RaftLog", ["Raft", "Basics", "CChecksum", deque, logging], optimised: .always),
         .module("Consensus/PeerTransport", ["Raft", "Basics", "EventLoop", "COpenSSL", "COpenSSLShims", logging]),
         .module("Consensus/Identity", ["Raft", "Basics", "CChecksum"], optimised: .never),
-        .module(
-            "Consensus/Replica",
-            ["Raft", "RaftLog", "Identity", "PeerTransport", "EventLoop", "Basics", deque, logging]),
+        .module("Consensus/Replica", ["RaftLog", "Identity", "PeerTransport", deque, logging]),
         .module(
             "Store/Ledger",
             [
-                "Raft", "Detection", "RecordStore", "Security", "DiskStore", "Basics", deque,
+                "Raft", "Detection", "DiskStore", deque,
                 .product(name: "OrderedCollections", package: "swift-collections"),
             ], optimised: .always),
-        .module(
-            "Store/LedgerStore",
-            [
-                "API", "Ledger", "RaftLog", "Raft", "Replay", "Detection", "Postgres", "Security", "Basics",
-                "CChecksum", logging, metrics,
-            ]),
-        .module(
-            "Store/Coordinator",
-            [
-                "API", "Raft", "RaftLog", "Replica", "LedgerStore", "Ledger", "Detection", "Postgres", "Security",
-                "PeerTransport", "Basics", deque, logging,
-            ], optimised: .always),
+        .module("Store/LedgerStore", ["API", "Ledger", "RaftLog", "Replay", "Postgres", logging, metrics]),
+        .module("Store/Coordinator", ["Replica", "LedgerStore", deque, logging], optimised: .always),
         // Snapshots, scrubbing and repair.
-        .module(
-            "Store/StateTransfer",
-            [
-                "API", "Coordinator", "LedgerStore", "Ledger", "Replica", "PeerTransport", "RaftLog", "Raft",
-                "Detection", "Postgres", "Basics", logging, metrics,
-            ], optimised: .never),
-        .module(
-            "Server/KafkaIngest",
-            [
-                "API", "Kafka", "Coordinator", "Ledger", "Security", "Basics", "PaymentTables", "Tables", "Detection",
-                "CAvro", deque, logging, metrics,
-            ]),
+        .module("Store/StateTransfer", ["Coordinator", logging, metrics], optimised: .never),
+        .module("Server/KafkaIngest", ["Kafka", "Coordinator", "PaymentTables", "CAvro", deque, logging, metrics]),
         // One type for each feature, between the routes and the coordinator.
-        .module(
-            "Server/Services",
-            [
-                "API", "KafkaIngest", "Coordinator", "LedgerStore", "Ledger", "Raft", "Detection", "Postgres",
-                "Security", "Basics", "RaftLog", "CPublicSuffix", deque, logging,
-            ]),
+        .module("Server/Services", ["KafkaIngest", "CPublicSuffix", deque, logging]),
         // Webhooks, load, operators' commands and the fault suite use it.
-        .module(
-            "Base/HTTPSClient",
-            [
-                "Basics",
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "NIOSSL", package: "swift-nio-ssl"),
-            ]),
+        .module("Base/HTTPSClient", ["Basics", nioCore, nioHTTP, nioPosix, nioSSL]),
         // Reads what unsupported versions have stored.
-        .module(
-            "Store/Conversion",
-            ["LedgerStore", "Ledger", "Replica", "RaftLog", "Raft", "Detection", "Postgres", "Security", "Basics"],
-            optimised: .never),
-        .module(
-            "Store/Backup",
-            [
-                "API", "Conversion", "Postgres", "HTTPSClient", "LedgerStore", "Ledger", "RaftLog", "Raft", "Security",
-                "DiskStore", "Basics", "Detection", logging,
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "NIOSSL", package: "swift-nio-ssl"),
-            ], optimised: .never),
+        .module("Store/Conversion", ["LedgerStore", "Replica"], optimised: .never),
+        .module("Store/Backup", ["Conversion", "HTTPSClient", logging, nioCore, nioHTTP, nioSSL], optimised: .never),
         .module(
             "Server/Deliveries",
-            [
-                "API", "Ledger", "HTTPSClient", "Security", "Basics", deque, logging, metrics,
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "NIOSSL", package: "swift-nio-ssl"),
-            ]),
+            ["API", "Ledger", "HTTPSClient", deque, logging, metrics, nioCore, nioHTTP, nioPosix, nioSSL]),
         .module(
             "Server/Gateway",
             [
-                "KafkaIngest", "Deliveries", "Services", "Coordinator", "LedgerStore", "Ledger", "Raft", "Detection",
-                "Security", "Basics", "PaymentTables", "Tables", "HTTPSClient", "API", "CEmbeddedFiles", "CZlib",
-                logging,
-                .product(name: "CoreMetrics", package: "swift-metrics"),
-                .product(name: "HTTPTypes", package: "swift-http-types"),
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "NIOTLS", package: "swift-nio"),
-                .product(name: "NIOSSL", package: "swift-nio-ssl"),
-                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
+                "Deliveries", "Services", "CEmbeddedFiles", logging, coreMetrics,
+                .product(name: "HTTPTypes", package: "swift-http-types"), nioCore, nioPosix, nioHTTP,
+                .product(name: "NIOTLS", package: "swift-nio"), nioSSL, lifecycle,
             ]),
         .module(
             "Server/Node",
             [
-                "API", "Gateway", "Deliveries", "KafkaIngest", "Kafka", "Services", "Coordinator", "LedgerStore",
-                "Ledger", "StateTransfer", "CEmbeddedFiles", "CCrashReport", "Backup", "Conversion", "Replica",
-                "Identity", "RaftLog", "CMemoryKeeper", "HTTPSClient", "Postgres", "PeerTransport", "EventLoop", "Raft",
-                "Basics", "Detection", "Security", "PaymentTables", "Tables", "CMaxMind", logging, metrics, signals,
-                yams,
-                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOSSL", package: "swift-nio-ssl"),
+                "Gateway", "StateTransfer", "CCrashReport", "Backup", "CMemoryKeeper", "CMaxMind", logging, metrics,
+                signals, yams, lifecycle, nioCore, nioSSL,
             ], optimised: .never),
         // The commands are several modules, so that a build can compile some beside the node and beside each other.
         .module(
             "CLI/ClientCommands",
-            [
-                "API", "HTTPSClient", "PaymentTables", "Tables", "Detection", "Security", "Basics", "CArchive",
-                "CEmbeddedFiles", arguments,
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "NIOPosix", package: "swift-nio"),
-            ], optimised: .never),
+            ["HTTPSClient", "PaymentTables", "CEmbeddedFiles", arguments, nioCore, nioHTTP, nioPosix], optimised: .never
+        ),
         .module(
             "CLI/DataCommands",
-            [
-                "ClientCommands", "API", "HTTPSClient", "Ledger", "Training", "Generator", "Detection", "PaymentTables",
-                "Tables", "Postgres", "Security", "Basics", arguments, signals,
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOHTTP1", package: "swift-nio"),
-            ]),
-        .module(
-            "CLI/KafkaCommands",
-            [
-                "DataCommands", "ClientCommands", "API", "HTTPSClient", "Node", "Kafka", arguments, signals, logging,
-                "KafkaIngest", "Coordinator", "Ledger", "PaymentTables", "Detection", "Basics",
-                .product(name: "NIOCore", package: "swift-nio"),
-            ]),
-        .module(
-            "CLI/NodeCommands",
-            [
-                "ClientCommands", "API", "Node", "Backup", "Ledger", "Raft", "Tables", "Security", "Basics",
-                "CEmbeddedFiles", arguments,
-            ], optimised: .never),
-        .module(
-            "CLI/BenchCommands",
-            [
-                "KafkaCommands", "DataCommands", "ClientCommands", "API", "HTTPSClient", "NodeCommands", "Kafka",
-                "LedgerStore", "Coordinator", "Ledger", "Training", "Generator", "Detection", "Postgres", "Security",
-                "Basics", arguments,
-                .product(name: "NIOCore", package: "swift-nio"),
-            ]),
-        .module(
-            "CLI/TrainingCommands",
-            [
-                "NodeCommands", "DataCommands", "ClientCommands", "API", "Node", "Services", "LedgerStore", "Ledger",
-                "Training", "Generator", "Replay", "Detection", "PaymentTables", "Tables", "Security", "Basics",
-                arguments, signals,
-            ]),
-        .module(
-            "CLI/Commands",
-            [
-                "NodeCommands", "TrainingCommands", "BenchCommands", "KafkaCommands", "DataCommands", "ClientCommands",
-                "Node", arguments,
-            ], optimised: .never),
+            ["ClientCommands", "Ledger", "Training", "Generator", "Postgres", arguments, signals, nioCore, nioHTTP]),
+        .module("CLI/KafkaCommands", ["DataCommands", "Node", arguments, signals, logging, nioCore]),
+        .module("CLI/NodeCommands", ["ClientCommands", "Node", arguments], optimised: .never),
+        .module("CLI/BenchCommands", ["KafkaCommands", "NodeCommands", arguments, nioCore]),
+        .module("CLI/TrainingCommands", ["NodeCommands", "DataCommands", arguments, signals]),
+        .module("CLI/Commands", ["TrainingCommands", "BenchCommands", arguments], optimised: .never),
         .executableTarget(
             name: "redoubt",
             dependencies: [
@@ -368,18 +262,12 @@ let package = Package(
         .module("Testing/HistoryChecker", optimised: .always),
 
         // A deterministic world around Raft and the log's real format, and its executable.
-        .module(
-            "Testing/RaftSimulator", ["Raft", "RaftLog", "HistoryChecker", "Basics", "CChecksum", logging],
-            optimised: .always),
+        .module("Testing/RaftSimulator", ["RaftLog", "HistoryChecker", logging], optimised: .always),
         // Stands in for the state's store on disk.
         .module("Testing/SimulatedStore", ["Basics"], optimised: .always),
         // The sequencer and the replicated state in that world, and a model of what they must do.
         .module(
-            "Testing/LedgerSimulator",
-            [
-                "RaftSimulator", "Coordinator", "LedgerStore", "Ledger", "RaftLog", "Raft", "Detection", "Security",
-                "SimulatedStore", "API", "Basics", logging,
-            ], optimised: .always),
+            "Testing/LedgerSimulator", ["RaftSimulator", "Coordinator", "SimulatedStore", logging], optimised: .always),
         .executableTarget(
             name: "redoubt-sim",
             dependencies: ["LedgerSimulator", "RaftSimulator", arguments], path: "Sources/Testing/redoubt-sim",
@@ -389,11 +277,7 @@ let package = Package(
         .shim("CChaosShims"),
         .module(
             "Testing/Chaos",
-            [
-                "API", "HTTPSClient", "HistoryChecker", "Kafka", "Basics", "CChaosShims", logging,
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOPosix", package: "swift-nio"),
-            ]),
+            ["API", "HTTPSClient", "HistoryChecker", "Kafka", "CChaosShims", logging, nioCore, nioPosix]),
         .executableTarget(
             name: "redoubt-chaos",
             dependencies: ["Chaos", arguments], path: "Sources/Testing/redoubt-chaos",
@@ -408,115 +292,51 @@ let package = Package(
             name: "RaftTests", dependencies: ["Raft"], path: "Tests/Consensus/RaftTests",
             resources: [.copy("Scenarios")], swiftSettings: settingsOfTests),
         .tests("Base/Basics"),
-        .tests("Base/DiskStore", ["Basics"]),
+        .tests("Base/DiskStore"),
         .tests("Base/API"),
-        .tests("Files/Tables", ["PaymentTables", "Detection", "API", "CArchive", "Basics", "CZlib"]),
-        .tests(
-            "Base/HTTPSClient",
-            [
-                "Basics", "SocketFixture", .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOEmbedded", package: "swift-nio"),
-                .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "NIOSSL", package: "swift-nio-ssl"),
-            ]),
-        .tests("Testing/Chaos", ["Basics", "SocketFixture"]),
+        .tests("Files/Tables", ["PaymentTables"]),
+        .tests("Base/HTTPSClient", ["SocketFixture", nioCore, nioEmbedded, nioHTTP, nioPosix, nioSSL]),
+        .tests("Testing/Chaos", ["SocketFixture"]),
         .tests("Base/EventLoop", ["SocketFixture"]),
-        .tests(
-            "Consensus/PeerTransport",
-            ["Raft", "Basics", "EventLoop", "COpenSSL", "COpenSSLShims", "SocketFixture", logging]),
-        .tests("Consensus/RaftLog", ["Raft", "Basics", logging]),
+        .tests("Consensus/PeerTransport", ["SocketFixture", logging]),
+        .tests("Consensus/RaftLog", [logging]),
         .tests("Testing/HistoryChecker"),
-        .tests("Testing/RaftSimulator", ["Basics"]),
-        .tests("Testing/LedgerSimulator", ["RaftSimulator", "Coordinator", "Ledger", "RaftLog", "Raft", "Basics"]),
-        .tests("Consensus/Identity", ["Raft", "Basics"]),
-        .tests("Consensus/Replica", ["Raft", "Identity", "PeerTransport"]),
-        .tests("Fraud/Detection", ["SimulatedStore", "Basics"]),
-        .tests("Fraud/Training", ["API", "PaymentTables", "Tables", "Detection", "Generator", "Security", "Basics"]),
-        .tests("Fraud/Generator", ["Detection"]),
-        .tests("Base/Postgres", ["PostgresFixture", "Basics", logging]),
-        .tests("Base/Kafka", ["Basics", "CRdkafka", "SocketFixture", logging]),
-        .tests(
-            "Store/Ledger", ["Raft", "Detection", "Generator", "Security", "Basics", "LedgerFixture", "ModelFixture"]),
-        .tests(
-            "Store/Coordinator",
-            [
-                "API", "Basics", "Raft", "RaftLog", "LedgerStore", "Ledger", "Detection", "Security", "SimulatedStore",
-                logging,
-            ]),
-        .tests(
-            "Store/StateTransfer",
-            [
-                "API", "Coordinator", "LedgerStore", "Ledger", "Replica", "RaftLog", "Raft", "Security", "NodeFixture",
-                "PostgresFixture", "Basics", logging,
-            ]),
-        .tests(
-            "Server/Services",
-            [
-                "API", "Coordinator", "LedgerStore", "Ledger", "RaftLog", "Raft", "Detection", "Postgres", "Security",
-                "Basics", "NodeFixture", "ModelFixture", "PostgresFixture", logging,
-            ]),
-        .tests(
-            "Server/KafkaIngest",
-            [
-                "API", "Kafka", "Coordinator", "Ledger", "Raft", "Detection", "Security", "Basics", "CRdkafka",
-                "PaymentTables", logging,
-            ]),
+        .tests("Testing/RaftSimulator"),
+        .tests("Testing/LedgerSimulator"),
+        .tests("Consensus/Identity"),
+        .tests("Consensus/Replica"),
+        .tests("Fraud/Detection", ["SimulatedStore"]),
+        .tests("Fraud/Training", ["Generator"]),
+        .tests("Fraud/Generator"),
+        .tests("Base/Postgres", ["PostgresFixture", logging]),
+        .tests("Base/Kafka", ["SocketFixture", logging]),
+        .tests("Store/Ledger", ["Generator", "LedgerFixture", "ModelFixture"]),
+        .tests("Store/Coordinator", ["SimulatedStore", logging]),
+        .tests("Store/StateTransfer", ["NodeFixture", logging]),
+        .tests("Server/Services", ["NodeFixture", "ModelFixture", "Conversion", logging]),
+        .tests("Server/KafkaIngest", [logging]),
         .tests(
             "Server/Gateway",
             [
-                "NodeFixture", "ModelFixture", "SocketFixture", "Postgres", "API", "Deliveries", "Services",
-                "Coordinator", "LedgerStore", "Ledger", "Raft", "Detection", "Security", "HTTPSClient",
-                "ClientCommands", "Basics", logging,
-                .product(name: "CoreMetrics", package: "swift-metrics"),
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOEmbedded", package: "swift-nio"),
-                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
+                "NodeFixture", "ModelFixture", "SocketFixture", "ClientCommands", logging, coreMetrics, nioCore,
+                nioEmbedded, lifecycle,
             ]),
-        .tests(
-            "Server/Node",
-            [
-                "API", "Basics", "Gateway", "Deliveries", "Services", "Kafka", "KafkaIngest", "Raft", "RaftLog",
-                "Replica", "Conversion", "Ledger", "Detection", "PeerTransport", "PaymentTables", logging,
-            ]),
-        .tests("Store/Backup", ["Security", "Basics"]),
-        .tests("Base/Security", ["Basics", "COpenSSL"]),
-        .tests(
-            "Server/Deliveries",
-            [
-                "API", "Ledger", "Raft", "HTTPSClient", "Basics", logging,
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "NIOSSL", package: "swift-nio-ssl"),
-            ]),
-        .tests(
-            "CLI/Commands",
-            [
-                "NodeCommands", "BenchCommands", "TrainingCommands", "KafkaCommands", "DataCommands", "ClientCommands",
-                "API", "HTTPSClient", "Kafka", "Node", "Raft", "PaymentTables", "Tables", "Training", "Generator",
-                "Detection", "Basics", arguments,
-                .product(name: "NIOCore", package: "swift-nio"),
-            ]),
+        .tests("Server/Node", [logging]),
+        .tests("Store/Backup"),
+        .tests("Base/Security"),
+        .tests("Server/Deliveries", [logging, nioCore, nioHTTP, nioPosix, nioSSL]),
+        .tests("CLI/Commands", [arguments, nioCore]),
         .tests(
             "Store/LedgerStore",
-            [
-                "API", "Ledger", "Detection", "Postgres", "PostgresFixture", "LedgerFixture", "ModelFixture", "Raft",
-                "Backup", "Conversion", "RaftLog", "Security", "Basics", "LedgerSimulator", "RaftSimulator", logging,
-            ]),
+            ["PostgresFixture", "LedgerFixture", "ModelFixture", "Backup", "LedgerSimulator", logging]),
         // Waiting for conditions, seeds, and directories.
         .support("TestSupport"),
         // A short way to take changes.
-        .support("LedgerFixture", ["Ledger", "Security"]),
+        .support("LedgerFixture", ["Ledger"]),
         // One node with a real PostgreSQL, whose proposals are committed at once.
-        .support(
-            "NodeFixture",
-            [
-                "Services", "StateTransfer", "Coordinator", "LedgerStore", "Ledger", "Replica", "RaftLog", "Raft",
-                "EventLoop", "Postgres", "Security", "Basics", "PostgresFixture", "TestSupport", logging,
-            ]),
+        .support("NodeFixture", ["Services", "StateTransfer", "PostgresFixture", "TestSupport", logging]),
         // Small models for tests.
-        .support("ModelFixture", ["Detection", "Basics"]),
+        .support("ModelFixture", ["Detection"]),
         // Sockets for tests that are written and read step by step, and ports that don't answer.
         .support("SocketFixture"),
         // Starts real PostgreSQL instances for tests.

@@ -43,7 +43,7 @@ struct SteppedNode {
         clock: ClusterClock = ClusterClock()
     ) {
         self.desk = desk
-        let storage = RecordStorage(cacheSize: CacheSize(bytes: cacheBytes)) { [writer] _ in
+        let storage = RecordStorage(cacheSize: CacheSize(bytes: cacheBytes)) { [writer] in
             MemoryKeyValueStore { writer.isDiskFull.withLock { $0 } }
         }
         sequencer = Sequencer(

@@ -1,4 +1,4 @@
-public import Basics
+import Basics
 
 /// The numbers that models and rules read. Raw values are positions in a `FeatureVector`.
 ///

@@ -1,5 +1,3 @@
-package import Basics
-
 /// What the profiles know about a payment before it is folded.
 public struct Observation: Sendable {
     /// For rules: every attempt counts.

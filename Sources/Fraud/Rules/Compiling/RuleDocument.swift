@@ -1,4 +1,4 @@
-import Events
+package import Events
 package import Yams
 
 /// A parsed text of rules whose expressions are not compiled yet.

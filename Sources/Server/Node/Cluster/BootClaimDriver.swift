@@ -1,4 +1,5 @@
 import API
+import Basics
 import Conversion
 import Coordinator
 import Dispatch

@@ -99,21 +99,6 @@ public struct LedgerSnapshot: Equatable, Sendable {
             header: header, checkpoint: checkpoint, rows: rows, byteCount: reader.offset, pieces: pieces)
     }
 
-    /// Gives the pieces of records in a file that has its rows itself. Blocks.
-    package static func forEachRecordPiece(path: String, _ take: ([UInt8]) throws -> Void) throws {
-        let reader = try SnapshotReader(path: path)
-        _ = try reader.header()
-        while try reader.next(of: .checkpoint) != nil {}
-        var unread: [UInt8] = []
-        while let content = try reader.next(of: .records) {
-            unread.append(contentsOf: content)
-            while let length = try? UInt32(decoding: Array(unread.prefix(4))), unread.count - 4 >= length {
-                try take(Array(unread[4..<4 + Int(length)]))
-                unread.removeFirst(4 + Int(length))
-            }
-        }
-    }
-
     /// The file's header; the rest of it is not looked at.
     public static func header(path: String, clusterID: String) throws -> LedgerSnapshotHeader {
         let header = try SnapshotReader(path: path).header()

@@ -17,15 +17,14 @@ extension LedgerStore {
     /// - Parameters:
     ///   - path: the file is there only when it is whole and durable.
     ///   - checkpoint: of this cluster; the database must come to hold all that it does.
-    ///   - records: those of the checkpoint.
     ///   - id: names this one file.
     /// - Throws: `LedgerSnapshotError` or `FileError`; `LedgerStoreError` if the store is closed, has failed or lags
     ///   too far behind the checkpoint; `CancellationError`.
     package func exportSnapshot(
-        to path: String, checkpoint: LedgerCheckpoint, records: RecordSource? = nil, id: UInt64
+        to path: String, checkpoint: LedgerCheckpoint, id: UInt64
     ) async throws -> LedgerSnapshot {
         try await waitUntilApplied(checkpoint.index, deadline: .now + .seconds(Self.catchUpSeconds))
-        return try await exporter.export(to: path, checkpoint: checkpoint, records: records, id: id, lends: false)
+        return try await exporter.export(to: path, checkpoint: checkpoint, id: id, lends: false)
             .snapshot
     }
 
@@ -107,12 +106,12 @@ final class SnapshotExporter: Sendable {
 
     /// Writes the file at `path`; it is not there if this throws.
     func export(
-        to path: String, checkpoint: LedgerCheckpoint, records: RecordSource? = nil, id: UInt64, lends: Bool
+        to path: String, checkpoint: LedgerCheckpoint, id: UInt64, lends: Bool
     ) async throws -> (snapshot: LedgerSnapshot, loan: PieceLoan?) {
         try await run(path, id: id) { [self] connection, interrupter in
             let pieces = lends ? try survey(connection, pace) : nil
             let file = try FileWriter(path: path, pace: pace, bytesPerFlush: 4 << 20)
-            let snapshot = try write(path, checkpoint, records: records, id, pieces, connection, interrupter) { bytes in
+            let snapshot = try write(path, checkpoint, id, pieces, connection, interrupter) { bytes in
                 try bytes.withUnsafeBytes { try file.write($0) }
             }
             let loan: PieceLoan? = pieces == nil ? nil : try PieceLoan(snapshot, connection, interrupter)
@@ -257,7 +256,7 @@ final class SnapshotExporter: Sendable {
     }
 
     private func write(
-        _ path: String, _ checkpoint: LedgerCheckpoint, records: RecordSource? = nil, _ id: UInt64,
+        _ path: String, _ checkpoint: LedgerCheckpoint, _ id: UInt64,
         _ pieces: [PieceSummary]?,
         _ connection: PostgresConnection, _ interrupter: PostgresInterrupter, output: @escaping ([UInt8]) throws -> Void
     ) throws -> LedgerSnapshot {
@@ -269,10 +268,6 @@ final class SnapshotExporter: Sendable {
         try checkpoint.forEachPiece { piece in
             if let reason = state.withLock({ $0.stopReason }) { throw reason }
             try writer.append(piece, to: .checkpoint)
-        }
-        try records?.forEachPiece { piece in
-            if let reason = state.withLock({ $0.stopReason }) { throw reason }
-            try writer.append(UInt32(piece.count).encoded + piece, to: .records)
         }
         var counts: [LedgerTable: Int] = [:]
         if let pieces {
