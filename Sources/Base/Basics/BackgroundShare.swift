@@ -90,13 +90,13 @@ package final class BackgroundShare: Sendable {
     // MARK: Decisions
 
     /// To be called for each log entry, with the number of its requests whose clients wait for decisions.
-    package func noteDecisions(ofRequests count: Int = 1) {
+    package func countDecisions(ofRequests count: Int = 1) {
         guard cores.isFinite, count > 0 else { return }
         load.requests.note(count, ofAtLeast: Self.requestsOfFlow, at: now())
     }
 
     /// To be called for each log entry too, with the number of its other payments.
-    package func noteBatches(ofPayments count: Int) {
+    package func countBatches(ofPayments count: Int) {
         guard cores.isFinite, count > 0 else { return }
         load.batches.note(count, ofAtLeast: Self.paymentsOfFlow, at: now())
     }

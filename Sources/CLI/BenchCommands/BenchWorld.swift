@@ -19,7 +19,7 @@ struct BenchWorld {
         for payment in events {
             let observation = profiles.observe(payment.event)
             observation.features.withUnsafeValues { features.append(row: $0) }
-            profiles.fold(payment.event, observation.token)
+            profiles.apply(payment.event, observation.token)
         }
         self.profiles = profiles
         self.features = features

@@ -106,11 +106,11 @@ struct DetectionBench {
             let detector = warmDetector(world, model, labelled)
             var profiles = world.profiles
             var alerts = 0
-            var lessons = Lessons()
+            var pending = PendingUpdates()
             func decide() {
                 var rulings: [Ruling] = []
                 detector.assessStaged { rulings.append($0.ruling) }
-                profiles.learn(&lessons, rulings)
+                profiles.applyDecisions(&pending, rulings)
                 alerts += rulings.count(where: \.isAlert)
             }
             let start = (BenchClock.processor(), BenchClock.wall())
@@ -119,9 +119,9 @@ struct DetectionBench {
                 if planned.isEmpty {
                     planned = profiles.prepare(events[position...].prefix(Profiles.preparedTogether))[...]
                 }
-                if position.isMultiple(of: Self.batchSize) || lessons.areDue(before: event) { decide() }
+                if position.isMultiple(of: Self.batchSize) || pending.areDue(before: event) { decide() }
                 let token = profiles.stage(planned.removeFirst()) { detector.stage(event, $0, history: $1) }
-                profiles.foldAttempt(event, token, &lessons)
+                profiles.applyAttempt(event, token, &pending)
             }
             decide()
             let spent = (BenchClock.processor() - start.0, BenchClock.wall() - start.1)
@@ -170,7 +170,7 @@ struct DetectionBench {
         for (position, payment) in events.enumerated() {
             let event = payment.event
             if position.isMultiple(of: 10) { notCached.measure { _ = Self.assess(event, profiles, uncachedDetector) } }
-            cached.measure { profiles.fold(event, Self.assess(event, profiles, detector)) }
+            cached.measure { profiles.apply(event, Self.assess(event, profiles, detector)) }
         }
         return (cached.result, notCached.result)
     }

@@ -33,7 +33,7 @@ struct ProfileMemoryBench {
                 userKey: (user + 1) &* 0x9E37_79B9_7F4A_7C15, merchantKey: merchant &* 0xD6E8_FEB8_6659_FD93,
                 deviceKey: device, amountMinor: 1000, currency: CurrencyTag("EUR")!, minorUnitExponent: 2,
                 occurredAtMicroseconds: at)
-            profiles.fold(event)
+            profiles.apply(event)
         }
     }
 

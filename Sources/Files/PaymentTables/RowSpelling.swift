@@ -41,7 +41,7 @@ struct SpellingColumns {
         let microseconds =
             PaymentTable.countedTimes.contains(keys[time])
             ? read.microseconds
-            : WrittenTime.asInVersion0_2(row.trimmed(time), order: forms.dateOrder) ?? read.microseconds
+            : WrittenTime.readPlain(row.trimmed(time), order: forms.dateOrder) ?? read.microseconds
         guard min(microseconds, read.microseconds) <= table.options.lastSpelledMicroseconds else { return nil }
         var (written, code) = (text(amount), currency.flatMap { text($0).nonEmpty })
         guard let money = read.money, !row[customer].isEmpty else { return nil }

@@ -7,12 +7,13 @@ public enum SpreadsheetText {
     private static let comma = UInt8(ascii: ",")
     private static let lineFeed = UInt8(ascii: "\n")
 
-    private static let namesIn0_2 = [
+    private static let basicNames = [
         "transaction_id", "occurred_at", "user_id", "amount", "currency", "merchant", "merchant_id", "location",
         "device_id", "ip", "channel", "accepted_at", "decision", "score", "reasons", "model", "rules_score",
         "forest_score", "transformer_score", "probability", "label", "label_source", "labelled_at",
     ]
-    private static let namesIn0_3 = namesIn0_2 + ["reference", "country", "kind", "outcome", "outcome_code", "fields"]
+    private static let extendedNames =
+        basicNames + ["reference", "country", "kind", "outcome", "outcome_code", "fields"]
 
     /// The text, escaped and quoted for CSV.
     public static func cell(_ text: String) -> String {
@@ -49,13 +50,14 @@ public enum SpreadsheetText {
     /// opposite.
     public static func isEscaped(header: [String], quotedNames: Set<Int>) -> Bool {
         quotedNames == [header.count - 1]
-            ? header == namesIn0_2 : header == namesIn0_3 || header == namesIn0_3 + ["provider_reference", "course"]
+            ? header == basicNames
+            : header == extendedNames || header == extendedNames + ["provider_reference", "course"]
     }
 
     /// The first line of an export that is escaped.
     public static func header(_ names: [String]) -> String {
         var names = names
-        if names == namesIn0_2 { names[names.count - 1] = "\"\(names[names.count - 1])\"" }
+        if names == basicNames { names[names.count - 1] = "\"\(names[names.count - 1])\"" }
         return names.joined(separator: ",") + "\n"
     }
 

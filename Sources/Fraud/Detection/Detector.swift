@@ -257,7 +257,7 @@ public final class Detector {
             ruling = ruling.with(.clearable)
         }
         if outcome.hasLiftedRule || isModelLifted && byScores.decision != .approve { ruling = ruling.with(.allowed) }
-        if choice == nil, let turn { budget.note(ruling.decisionForAlerts, turn) }
+        if choice == nil, let turn { budget.record(ruling.decisionForAlerts, turn) }
 
         // 6. Collect the reasons. The model explains only alerts, and high scores that did not compete for the budget.
         var reasons = scores == nil ? reasonsWithoutModel(outcome, event) : outcome.reasons

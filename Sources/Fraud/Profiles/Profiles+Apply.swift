@@ -10,7 +10,7 @@ import RecordStore
 /// it decides the collected attempts and calls `Profiles.applyDecisions` first.
 ///
 /// The profiles are then the same as on a follower, which applies each payment together with its decision.
-public struct Lessons: Sendable {
+public struct PendingUpdates: Sendable {
     /// The decisions are due once this many attempts wait, which bounds the linear search of `keys`.
     private static let maximumAttempts = 64
 
@@ -69,12 +69,12 @@ extension Profiles {
     /// Applies both steps of a payment whose decision is known.
     ///
     /// - Parameter token: comes from the payment's observation. Without it, the payment is observed here.
-    public mutating func fold(_ event: PaymentEvent, _ token: Token? = nil, _ ruling: Ruling = .approve) {
+    public mutating func apply(_ event: PaymentEvent, _ token: Token? = nil, _ ruling: Ruling = .approve) {
         applyDecision(event, addAttempt(event, token ?? observe(event).token), ruling)
     }
 
     /// Applies the first step of a payment, and adds the second to `pending`. `applyDecisions` must follow.
-    public mutating func foldAttempt(_ event: PaymentEvent, _ token: Token, _ pending: inout Lessons) {
+    public mutating func applyAttempt(_ event: PaymentEvent, _ token: Token, _ pending: inout PendingUpdates) {
         let update = addAttempt(event, token)
         let nextDay = Int64(Moment(event.occurredAtMicroseconds).day + 1) * Limits.dayMicroseconds
         pending.nextDayMicroseconds = min(pending.nextDayMicroseconds, nextDay)
@@ -89,7 +89,7 @@ extension Profiles {
     /// Applies the second step of all pending attempts, and empties `pending`.
     ///
     /// - Parameter rulings: one for each attempt, in the same order.
-    public mutating func learn(_ pending: inout Lessons, _ rulings: [Ruling]) {
+    public mutating func applyDecisions(_ pending: inout PendingUpdates, _ rulings: [Ruling]) {
         for (attempt, ruling) in zip(pending.attempts, rulings) { applyDecision(attempt.event, attempt.update, ruling) }
         pending.attempts.removeAll(keepingCapacity: true)
         pending.keys.removeAll(keepingCapacity: true)
@@ -194,12 +194,12 @@ extension Profiles {
     // MARK: Labels and outcomes
 
     /// Adds a label to the profiles of its payment.
-    public mutating func fold(_ label: LabelEvent) {
+    public mutating func apply(_ label: LabelEvent) {
         revise(from: label.before, to: label.after)
     }
 
     /// Adds an outcome that was reported after its payment, to the counters too.
-    public mutating func fold(_ outcome: OutcomeEvent) {
+    public mutating func apply(_ outcome: OutcomeEvent) {
         count(outcome)
         revise(from: outcome.before, to: outcome.after)
     }

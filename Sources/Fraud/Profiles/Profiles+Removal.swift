@@ -58,27 +58,27 @@ extension Profiles {
         let key = RecordKey(.merchant, payee)
         guard records.read(key, { $0.merchant != nil }) else { return }
         records.update(key) { record, _ in record.merchant = nil }
-        records.noteErasure(of: key)
+        records.recordErasure(of: key)
     }
 
     private mutating func erase(user: UInt64) {
         let own = RecordKey(.user, user)
         for key in [own] + keys(like: RecordKey(.cells, user)) { removeCells(of: key) { _ in true } }
         records.update(own) { record, _ in record = StateRecord() }
-        records.noteErasure(of: own)
+        records.recordErasure(of: own)
         forEachCellStore { $0.eraseInherited(ofUser: user, &$1) }
         // A counter that has ended leaves its inherited cells until the daily sweep.
         let running = expiry(erasedUsers: [], cutoff: .min).horizons
         for key in keys(like: CellStore.key(ofInherited: user, counter: 0))
         where running[UInt32(clamping: key.low)] == nil {
             removeCells(of: key) { _ in true }
-            records.noteErasure(of: key)
+            records.recordErasure(of: key)
         }
 
         let mark = OriginProfile.mark(ofUser: user)
         guard records[fraudsOf: mark] > 0 else { return }
         records[fraudsOf: mark] = 0
-        records.noteErasure(of: Records.key(ofDefrauded: mark))
+        records.recordErasure(of: Records.key(ofDefrauded: mark))
     }
 
     /// The keys from this one on that differ from it only in `low`.
@@ -111,7 +111,7 @@ extension Profiles {
         records.update(key) { record, _ in
             if record.origin?.value.remove(users: expiry.erasedMarks) == false { record.origin = nil }
         }
-        records.noteErasure(of: key)
+        records.recordErasure(of: key)
     }
 
     /// Removes a record's profile, unless it was used again meanwhile.

@@ -1,6 +1,6 @@
 package import Detection
 
-/// Takes past events into new profiles and counters, one at a time, and shows what was known before each payment.
+/// Applies past events to new profiles and counters, one at a time, and shows what was known before each payment.
 ///
 /// A node reaches the same profiles when it applies its log. Everything that lives through history again does it here, so
 /// a backtest, a training and an undo can't disagree about a payment. They differ only in which rules count:
@@ -40,7 +40,7 @@ package struct HistoryReplay: Sendable {
     package mutating func settle(_ encounter: Encounter, as ruling: Ruling) {
         let event = encounter.event
         let sent = encounter.sent
-        profiles.fold(event, encounter.observation.token, ruling)
+        profiles.apply(event, encounter.observation.token, ruling)
         if profiles.counters.readDecisions { profiles.count(ruling, of: encounter.planned) }
         if sent.outcome != event.outcome {
             profiles.count(OutcomeEvent(PaymentFacts(sent, ruling), becomes: event))
@@ -48,16 +48,16 @@ package struct HistoryReplay: Sendable {
     }
 
     /// For an event that no model scores, and that need not be shown.
-    package mutating func take(_ event: PaymentEvent, _ ruling: Ruling) {
-        profiles.fold(event, .zero, ruling)
+    package mutating func apply(_ event: PaymentEvent, _ ruling: Ruling) {
+        profiles.apply(event, .zero, ruling)
         profiles.count(event, ruling)
     }
 
-    package mutating func take(_ outcome: OutcomeEvent) { profiles.fold(outcome) }
+    package mutating func apply(_ outcome: OutcomeEvent) { profiles.apply(outcome) }
 
-    package mutating func take(_ label: LabelEvent) {
+    package mutating func apply(_ label: LabelEvent) {
         guard label.isNews else { return }
-        profiles.fold(label)
+        profiles.apply(label)
         profiles.count(label)
     }
 

@@ -76,9 +76,9 @@ public struct TrainingReplay: Sendable {
             replay.settle(encounter, as: ruling)
         case .other(let event, let ruling):
             replay.erase(source.erasedUsers)
-            replay.take(event, ruling)
-        case .outcome(let event, _): replay.take(event)
-        case .label(let event, _): replay.take(event)
+            replay.apply(event, ruling)
+        case .outcome(let event, _): replay.apply(event)
+        case .label(let event, _): replay.apply(event)
         case .listsChanged: followLists(of: source)
         }
         do { try replay.profiles.records.flushIfFull() } catch { throw TrainingError("the profiles on disk: \(error)") }

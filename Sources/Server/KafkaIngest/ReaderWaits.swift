@@ -18,7 +18,7 @@ package actor ReaderWaits {
     private var waits: [Wait] = []
     private var overdue: (partition: KafkaPartition, offset: Int64)?
 
-    /// - Parameter nextOffset: as far as this node has folded the log.
+    /// - Parameter nextOffset: as far as this node has applied the log.
     package init(nextOffset: @escaping @Sendable (KafkaPartition) -> Int64?) { self.nextOffset = nextOffset }
 
     /// Returns when the record is read, or when waiting is of no use.

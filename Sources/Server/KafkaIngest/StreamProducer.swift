@@ -19,7 +19,7 @@ public final class StreamProducer: Sendable {
     /// The way to the replicated log.
     public typealias Direct = @Sendable (Submission) async throws(BackendError) -> SubmissionReceipt
 
-    /// What this node has folded. Neither call waits.
+    /// What this node has applied. Neither call waits.
     public struct Folded: Sendable {
         let nextOffset: @Sendable (KafkaPartition) -> Int64?
         let hasPayment: @Sendable (TransactionID) -> Bool

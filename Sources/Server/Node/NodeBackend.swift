@@ -15,7 +15,7 @@ import StateTransfer
 
 /// Connects the gateway to this node.
 struct NodeBackend: GatewayBackend, NodePart {
-    /// If this node were elected, the cluster would wait until it has folded what it lacks.
+    /// If this node were elected, the cluster would wait until it has applied what it lacks.
     private static let heirLagEntries: UInt64 = 50
 
     let core: NodeCore
@@ -126,7 +126,7 @@ struct NodeBackend: GatewayBackend, NodePart {
     /// Whether the leader may hand over to this node.
     var isHeir: Bool {
         guard health.isReady, let committed = replica.overview.current.clusterCommit else { return false }
-        return committed.rawValue <= coordinator.foldedIndex.rawValue + Self.heirLagEntries
+        return committed.rawValue <= coordinator.stateIndex.rawValue + Self.heirLagEntries
     }
 
     func perform(_ operation: ClusterOperation) async throws(BackendError) -> ClusterReceipt {
@@ -154,7 +154,7 @@ struct NodeBackend: GatewayBackend, NodePart {
             maintenance: administrator.maintenance, leader: overview.status.leader?.number,
             term: overview.status.term.rawValue, firstIndex: overview.first.rawValue,
             lastIndex: overview.last.rawValue, commitIndex: overview.commit.rawValue,
-            foldedIndex: coordinator.foldedIndex.rawValue, appliedIndex: progress.applied.rawValue,
+            foldedIndex: coordinator.stateIndex.rawValue, appliedIndex: progress.applied.rawValue,
             flushedIndex: progress.flushed.rawValue, logBytes: overview.logBytes,
             postgres: ClusterStatus.Postgres(state: state, detail: detail ?? progress.migration?.description),
             membership: ClusterStatus.Membership(

@@ -14,7 +14,7 @@ import Services
 import StateTransfer
 import Synchronization
 
-/// The node's copy of the ledger: the log, PostgreSQL, the fold, and the consensus that keeps them in step with the
+/// The node's copy of the ledger: the log, PostgreSQL, the state, and the consensus that keeps them in step with the
 /// other nodes. It continues from the data directory.
 final class NodeCore: Sendable {
     let configuration: NodeConfiguration
@@ -56,10 +56,10 @@ final class NodeCore: Sendable {
             logOptions, onDurable: { listener.persisted($0) }, onFailure: { end.fail($0) })
         self.log = log
         let recovery = StateRecovery(configuration, end: end)
-        let fold = try recovery.newestFold(founding: identity.founding)
-        let lost = try recovery.finish(with: fold, logBase: recovered.baseIndex, history: history)
+        let initial = try recovery.newestState(founding: identity.founding)
+        let lost = try recovery.finish(with: initial, logBase: recovered.baseIndex, history: history)
         lostState = lost
-        let committed = lost?.index ?? fold.index
+        let committed = lost?.index ?? initial.index
         try Self.check(recovered, against: committed, logger)
 
         let pace = Pace(bytesPerSecond: configuration.limits.backgroundBytesPerSecond)
@@ -67,7 +67,7 @@ final class NodeCore: Sendable {
         storeOptions.firstSnapshotPath = snapshotPath
         storeOptions.pace = pace
         storeOptions.backgroundShare = BackgroundShare(percentOfProcessors: configuration.limits.backgroundPercent)
-        storeOptions.timeline = (fold.state.timeline, fold.index)
+        storeOptions.timeline = (initial.state.timeline, initial.index)
         store = try LedgerStore(
             identity: LedgerStoreIdentity(clusterID: configuration.clusterID, nodeID: configuration.nodeID),
             options: storeOptions, sealer: sealer, blindIndex: blindIndex, logger: logger,
@@ -75,7 +75,7 @@ final class NodeCore: Sendable {
         ) { from, through, maxBytes in try log.entries(from: from, through: through, maxBytes: maxBytes) }
 
         replica = Replica(
-            loop: loop, log: log, recovered: recovered, membership: (committed, lost?.membership ?? fold.membership),
+            loop: loop, log: log, recovered: recovered, membership: (committed, lost?.membership ?? initial.membership),
             commit: committed,
             options: configuration.replicaOptions(as: identity.node, in: directory, pace: pace), logger: logger)
         listener.attach(replica)
@@ -87,9 +87,9 @@ final class NodeCore: Sendable {
         coordinator = Coordinator(
             replica: replica, store: store,
             checkpoints: CheckpointWriter(
-                directory: directory.checkpoints, clusterID: configuration.clusterID, last: fold.index,
+                directory: directory.checkpoints, clusterID: configuration.clusterID, last: initial.index,
                 logBase: recovered.baseIndex, pace: pace, logger: logger),
-            sealer: sealer, blindIndex: blindIndex, fold: fold,
+            sealer: sealer, blindIndex: blindIndex, initial: initial,
             options: options, logger: logger,
             onFailure: { error in
                 if case LedgerError.needsConversion = error { end.convert(because: "\(error)") }
@@ -205,9 +205,9 @@ extension NodePart {
     var sealer: Sealer { core.coordinator.sealer }
     var logger: Logger { core.coordinator.logger }
 
-    /// Whether this node leads and has folded the earlier terms. Before that, its state may be of any age.
+    /// Whether this node leads and has applied the earlier terms. Before that, its state may be of any age.
     var leadsWithCurrentState: Bool {
         let status = replica.overview.status
-        return status.role == .leader && status.established && coordinator.foldedTerm == status.term
+        return status.role == .leader && status.established && coordinator.stateTerm == status.term
     }
 }

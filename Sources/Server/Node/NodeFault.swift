@@ -8,7 +8,7 @@ import Raft
 enum NodeFault: Error, CustomStringConvertible {
     /// The log was compacted beyond the newest readable checkpoint, so this node lacks the profiles in between.
     case checkpointMissing(logStartsAfter: LogIndex, checkpoint: LogIndex)
-    /// The log lacks entries that were committed and folded: it was lost or replaced by an older copy. A vote with it
+    /// The log lacks entries that were committed and applied: it was lost or replaced by an older copy. A vote with it
     /// could undo acknowledged changes.
     case logBehindCheckpoint(logEndsAt: LogIndex, checkpoint: LogIndex)
     /// There is a log but no identity file.

@@ -21,7 +21,7 @@ package struct Readiness: Sendable {
         package var silence: String?
         /// What is committed in the cluster, as far as this node was told.
         package var committed: LogIndex?
-        /// What this node has folded and its PostgreSQL has applied.
+        /// What this node has applied to its state and to its PostgreSQL.
         package var held: LogIndex
         /// All nodes do that at the same entry and lag together, so it must not take them out of service.
         package var isDroppingPartition = false
@@ -143,7 +143,7 @@ final class ReadinessWatch: NodePart {
             coordinator.setStanding(.outsider(problem))
             return problem
         }
-        let held = min(coordinator.foldedIndex, store.appliedIndex)
+        let held = min(coordinator.stateIndex, store.appliedIndex)
         let silence =
             overview.status.leader == nil
             ? "no leader is known" : overview.isInTouch ? nil : "the leader has not been heard from lately"

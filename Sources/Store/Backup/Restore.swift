@@ -46,7 +46,7 @@ package final class Restore {
     private var position: ChainPosition
     /// Where the chain was before the file that was read last.
     private var positionBefore: ChainPosition
-    /// Read from the backup, and not folded yet.
+    /// Read from the backup, and not applied yet.
     private var entries: ArraySlice<LogEntry> = []
     private var state: LedgerState
     private var term: Term
@@ -149,7 +149,7 @@ package final class Restore {
         }
     }
 
-    /// The database applies the entries of a file while they are folded here.
+    /// The database applies the entries of a file while they are applied to the state here.
     private func replay(through last: LogIndex, _ progress: (String) -> Void) throws {
         try waitForDatabase(progress)
         if state.applied < last { progress("Replaying the log through entry \(last)") }

@@ -73,7 +73,7 @@ package struct StateRebuild {
     private mutating func replay(_ history: LedgerHistory, _ progress: (String) throws -> Void) throws {
         try history.read(after: replayed) { item in
             if item.logIndex > replayed { try reachSafePoint(history, progress) }
-            try replay.take(item, of: history, charging: &budgets, by: judge)
+            try replay.apply(item, of: history, charging: &budgets, by: judge)
             replayed = item.logIndex
             if case .transaction = item { payments += 1 }
         }

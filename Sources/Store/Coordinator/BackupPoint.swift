@@ -20,9 +20,9 @@ package final class BackupPoint: Sendable {
     fileprivate let earliestIndex: LogIndex
     /// `committedState(of:at:)` moves these out, so that the log and the copy are released as soon as the checkpoint is
     /// made.
-    fileprivate let copy: Mutex<(hold: LogHold?, committed: CommittedFold)?>
+    fileprivate let copy: Mutex<(hold: LogHold?, committed: CommittedState)?>
 
-    fileprivate init(hold: ApplyHold?, log: LogHold?, committed: CommittedFold) {
+    fileprivate init(hold: ApplyHold?, log: LogHold?, committed: CommittedState) {
         self.hold = hold
         earliestIndex = committed.index
         copy = Mutex((log, committed))
@@ -43,7 +43,7 @@ extension Coordinator {
         try checkTables()
         let hold = try index.map { try ApplyHold(store, at: $0, for: Self.backupHoldLimit) }
         let point = BackupPoint(
-            hold: hold, log: retention.hold(after: foldedIndex), committed: try await sequencer.committedFold())
+            hold: hold, log: retention.hold(after: stateIndex), committed: try await sequencer.committedState())
         if let index, point.earliestIndex > index { throw ApplyHold.Missed() }
         return point
     }
@@ -88,7 +88,7 @@ extension Coordinator {
 
     /// Advances the point's copy of the state to `applied`, the entry at which a transaction sees the tables. It
     /// consumes the copy, so it must be called only once.
-    private func committedState(of point: BackupPoint, at applied: LogIndex) throws -> CommittedFold {
+    private func committedState(of point: BackupPoint, at applied: LogIndex) throws -> CommittedState {
         point.hold?.release()
         if let hold = point.hold, hold.index != applied { throw ApplyHold.Missed() }
         let log = point.copy.withLock { $0!.hold }

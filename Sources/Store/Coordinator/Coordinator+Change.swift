@@ -112,7 +112,7 @@ extension Coordinator {
     /// Returns the author with the first answer to its key, if there is one. Throws if the key was used for other
     /// content.
     public func recognise(_ author: Author) async throws(BackendError) -> Author {
-        try await folded(.linearizable, deadline: requestDeadline)
+        try await waitForState(.linearizable, deadline: requestDeadline)
         guard let request = number(of: author) else { return Author(author.name) }
         // A read returns once all that it saw is committed, so an entry that was pending is found the next time.
         while let (answer, index) = try await read({ state, _ in
@@ -153,7 +153,7 @@ extension Coordinator {
     /// follower may not have applied the end of an upgrade.
     @discardableResult
     public func currentVersion() async throws(BackendError) -> ClusterVersion {
-        if clusterVersion < .latest { try await folded(.linearizable, deadline: requestDeadline) }
+        if clusterVersion < .latest { try await waitForState(.linearizable, deadline: requestDeadline) }
         return clusterVersion
     }
 

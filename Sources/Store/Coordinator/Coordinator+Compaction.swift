@@ -25,7 +25,7 @@ extension Coordinator {
         let shipped =
             replica.logBytes <= options.logBytesForBackup ? known(\.backups.log).map { LogIndex($0.last) } : nil
         let through = retention.compactable(
-            stateIndex: foldedIndex, checkpoint: checkpoints.coveredIndex, flushed: store.flushedIndex,
+            stateIndex: stateIndex, checkpoint: checkpoints.coveredIndex, flushed: store.flushedIndex,
             shipped: shipped, pressure: pressure)
         guard let through else {
             await replica.releaseSnapshots()
@@ -37,7 +37,7 @@ extension Coordinator {
     /// Begins a new segment of the log. Returns the last entry that the purge must remove.
     package func beginPurge() -> LogIndex {
         defer { replica.beginLogSegment() }
-        return foldedIndex
+        return stateIndex
     }
 
     /// Replaces all checkpoints by one that covers the segments from before `beginPurge`.
@@ -50,7 +50,7 @@ extension Coordinator {
 
     private func replaceCheckpoints() async throws {
         let covered = LogIndex(try await change(PurgeChange.begin).index)
-        while foldedIndex < covered { try await Task.sleep(for: Self.purgePollInterval) }
+        while stateIndex < covered { try await Task.sleep(for: Self.purgePollInterval) }
         try await writeCheckpoint()
         try await checkpoints.removeOlder()
     }
@@ -98,7 +98,7 @@ extension Coordinator {
     /// Returns when a checkpoint with all entries that the state has applied by now is durable.
     package func writeCheckpoint(within limit: Duration? = nil) async throws {
         let start = ContinuousClock.now
-        let index = foldedIndex
+        let index = stateIndex
         sequencer.requestCheckpoint(after: checkpoints.newestIndex)
         while checkpoints.newestIndex < index {
             if let failure = checkpoints.failure, failure.at > start { throw failure.error }

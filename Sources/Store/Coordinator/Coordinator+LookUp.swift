@@ -97,7 +97,7 @@ extension Coordinator {
         _ look: @escaping @Sendable (Key, LedgerState) -> IndexAnswer<Value>
     ) async throws(BackendError) -> [Key] {
         guard !keys.isEmpty else { return keys }
-        try await folded(consistency, deadline: requestDeadline)
+        try await waitForState(consistency, deadline: requestDeadline)
         var unknown: [Key] = []
         for start in stride(from: 0, to: keys.count, by: Self.keysOfRead) {
             let part = keys[start...].prefix(Self.keysOfRead)

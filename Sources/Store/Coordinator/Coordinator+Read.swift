@@ -31,12 +31,12 @@ extension Coordinator {
     }
 
     /// The term of the last entry that this node's state has applied.
-    package var foldedTerm: Term { Term(sequencer.publishedTerm.load(ordering: .acquiring)) }
+    package var stateTerm: Term { Term(sequencer.publishedTerm.load(ordering: .acquiring)) }
 
     /// Returns the entries after the index, as far as the state has applied them. Blocks, and throws if the log no
     /// longer has them.
-    package func foldedEntries(after index: LogIndex, maxBytes: Int) throws -> [LogEntry] {
-        try sequencer.consensus.entries(from: index.next, through: foldedIndex, maxBytes: maxBytes)
+    package func appliedEntries(after index: LogIndex, maxBytes: Int) throws -> [LogEntry] {
+        try sequencer.consensus.entries(from: index.next, through: stateIndex, maxBytes: maxBytes)
     }
 
     public func control(_ consistency: ReadConsistency = .linearizable) async throws(BackendError) -> ControlState {
@@ -108,11 +108,13 @@ extension Coordinator {
     }
 
     /// Waits until the state has reached the index that the read requires.
-    package func folded(_ consistency: ReadConsistency, deadline: ContinuousClock.Instant) async throws(BackendError) {
+    package func waitForState(_ consistency: ReadConsistency, deadline: ContinuousClock.Instant)
+        async throws(BackendError)
+    {
         let floor = try await freshness(consistency, deadline: deadline)
-        while foldedIndex < floor {
+        while stateIndex < floor {
             guard ContinuousClock.now < deadline, !Task.isCancelled else {
-                throw .unavailable(reason: "this node's fold lags", retryAfterSeconds: 1)
+                throw .unavailable(reason: "this node's state lags", retryAfterSeconds: 1)
             }
             sequencer.wake()
             try? await Task.sleep(for: Self.statePollInterval)
@@ -123,7 +125,7 @@ extension Coordinator {
     package func read<Value: Sendable>(
         _ consistency: ReadConsistency, _ look: @escaping @Sendable (LedgerState, Judge) -> Value
     ) async throws(BackendError) -> Value {
-        try await folded(consistency, deadline: requestDeadline)
+        try await waitForState(consistency, deadline: requestDeadline)
         return try await read(look)
     }
 

@@ -63,7 +63,7 @@ extension Coordinator {
     ) async throws(BackendError) -> (LogIndex, GroupOutcome) {
         func compareWithStored() async throws(BackendError) -> Resending? {
             var transactions = try original.records.map(submitted)
-            for (index, source) in original.places.enumerated() {
+            for (index, source) in original.recordOffsets.enumerated() {
                 transactions[index].mayBeUpdate = ownTopics.contains(
                     original.origins[source.origin].range.partition.topic)
             }

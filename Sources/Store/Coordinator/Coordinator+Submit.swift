@@ -9,7 +9,7 @@ import Synchronization
 /// The result of submitting a batch of a stream.
 public enum StreamOutcome: Sendable, Equatable {
     /// The batch is committed on a majority, at or below the index. The next batch continues after it.
-    case taken(StreamReceipt, commitIndex: UInt64)
+    case committed(StreamReceipt, commitIndex: UInt64)
     /// The batch does not continue the ledger's offsets, and nothing of it was stored. The entry with this outcome is
     /// committed.
     case refused(StreamRefusal)
@@ -109,7 +109,7 @@ extension Coordinator {
                     among: Array(submitted.transaction.references), looksUp: ids.count <= Self.reusedPaymentsLookedUp)
             }
             throw .referenceReused(references)
-        case .streamed, .streamRefused, .reported: throw .internal("a request was answered like a stretch of a stream")
+        case .streamed, .streamRefused, .reported: throw .internal("a request was answered like a batch of a stream")
         }
         var filled = submission.wantsDecisions ? await withDecisions(items) : items
         if wasRepeated.load(ordering: .relaxed) { filled = try await withoutOwnCopies(filled, of: submission, group) }
@@ -275,7 +275,7 @@ extension Coordinator {
             return .failure(.internal("no outcome for a group"))
         }
         switch outcomes[0] {
-        case .streamed(let receipt): return .success(.taken(receipt, commitIndex: index.rawValue))
+        case .streamed(let receipt): return .success(.committed(receipt, commitIndex: index.rawValue))
         case .streamRefused(let refusal): return .success(.refused(refusal))
         case .accepted, .duplicateKey, .keyReused, .idReused, .referenceReused, .reported:
             return .failure(.internal("a batch of a stream was answered like a request"))

@@ -82,7 +82,7 @@ public final class Coordinator: Sendable {
     ///   - onFailure: called when the node can't continue safely.
     package init(
         replica: Replica, consensus: (any Consensus)? = nil, store: LedgerStore, checkpoints: CheckpointWriter,
-        sealer: Sealer, blindIndex: BlindIndex, fold initial: CommittedFold,
+        sealer: Sealer, blindIndex: BlindIndex, initial: CommittedState,
         options: Options, clock: ClusterClock = ClusterClock(), logger: Logger,
         onFailure: @escaping @Sendable (any Error) -> Void
     ) {
@@ -102,7 +102,8 @@ public final class Coordinator: Sendable {
         limits.logBytes = options.logBytesMaximum
         let sequencer = Sequencer(
             consensus: consensus ?? replica, database: store, sealer: sealer, blindIndex: blindIndex,
-            checkpoints: checkpoints, fold: initial, limits: limits, clock: clock, logger: logger, onFailure: onFailure)
+            checkpoints: checkpoints, initial: initial, limits: limits, clock: clock, logger: logger,
+            onFailure: onFailure)
         self.sequencer = sequencer
         let own = options.node
         forwarder = LeaderForwarder(isRecent: { sequencer.recentPayments[$0] != nil }) {
@@ -119,7 +120,7 @@ public final class Coordinator: Sendable {
     }
 
     /// The last committed entry that the state has applied. PostgreSQL has its own `appliedIndex`.
-    public var foldedIndex: LogIndex { sequencer.foldedIndex }
+    public var stateIndex: LogIndex { sequencer.stateIndex }
 
     /// The log's time if it is ahead of the cluster's clock, because that clock was set back. Nothing expires meanwhile.
     package var futureLogTime: Int64? {
@@ -182,7 +183,7 @@ public final class Coordinator: Sendable {
     public func start() {
         // Consensus reports only later commits. A leader may need a snapshot before it can commit anything, and that waits
         // for a database that has lost its last entries.
-        store.commitAdvanced(to: foldedIndex)
+        store.commitAdvanced(to: stateIndex)
         store.startRelay(over: MemberNetwork(coordinator: self))
         sequencer.start()
     }

@@ -10,7 +10,7 @@ extension Proposal {
             return .import(batch)
         case .reviews(var reviews):
             for (index, review) in reviews.enumerated() {
-                reviews[index].note = review.note.map { resealer.note($0, of: review.number) }
+                reviews[index].note = review.note.map { resealer.reviewNote($0, of: review.number) }
             }
             return .reviews(reviews)
         case .change(let author, let change, let precondition):

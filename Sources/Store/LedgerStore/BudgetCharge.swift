@@ -28,7 +28,7 @@ extension Judge {
         var trial = budgets
         var scores = judgeStaged(&trial, terms, mode: stored.ruling.mode)[0].scores
         scores.choice = stored.choice(judgedAgain: scores.choice)
-        budgets.note(moment.event, stored.ruling, scores, by: models, terms)
+        budgets.record(moment.event, stored.ruling, scores, by: models, terms)
     }
 }
 

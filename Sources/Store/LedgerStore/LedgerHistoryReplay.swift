@@ -89,11 +89,11 @@ public struct LedgerHistoryReplay {
         followRegistry()
     }
 
-    /// Takes an item with its stored ruling, and moves the budgets by it.
-    package mutating func take(
+    /// Applies an item with its stored ruling, and moves the budgets by it.
+    package mutating func apply(
         _ item: LedgerHistoryItem, of history: LedgerHistory, charging budgets: inout AlertBudgets, by judge: Judge
     ) throws {
-        try take(item, of: history) { moment, replay in
+        try apply(item, of: history) { moment, replay in
             judge.charge(&budgets, for: moment, replay.registry, .asStored)
             return moment.transaction.ruling
         }
@@ -113,13 +113,13 @@ public struct LedgerHistoryReplay {
         public let history: TokenSequence
     }
 
-    /// Takes the next thing in. A payment is shown to `body` before it is folded: the profiles and the registry are
+    /// Applies the next item. A payment is shown to `body` before it is applied: the profiles and the registry are
     /// then as they were when it was judged. `body` returns the ruling that profiles and counters are to count.
-    public mutating func take(
+    public mutating func apply(
         _ item: LedgerHistoryItem, of history: LedgerHistory,
         _ body: (Moment, borrowing LedgerHistoryReplay) throws -> Ruling
     ) throws {
-        try fold(item, of: history, body)
+        try applyWithoutFlushing(item, of: history, body)
         try profiles.records.flushIfFull()
     }
 
@@ -133,7 +133,7 @@ public struct LedgerHistoryReplay {
         }
     }
 
-    private mutating func fold(
+    private mutating func applyWithoutFlushing(
         _ item: LedgerHistoryItem, of history: LedgerHistory,
         _ body: (Moment, borrowing LedgerHistoryReplay) throws -> Ruling
     ) throws {
@@ -149,7 +149,7 @@ public struct LedgerHistoryReplay {
             let ruling = try body(
                 Moment(
                     transaction: transaction, event: event, observation: observation,
-                    countsOfTheTime: trialCounters?.ofTheTime(counts) ?? counts, countsBeforeOutcome: earlyCounts,
+                    countsOfTheTime: trialCounters?.ofPastRules(counts) ?? counts, countsBeforeOutcome: earlyCounts,
                     history: encounter.history), self)
             replay.settle(encounter, as: ruling)
             hasPayments = true
@@ -157,11 +157,11 @@ public struct LedgerHistoryReplay {
         case .label(var label):
             if let ruling = self[otherRulingOf: label.id] { label.progress.ruling = ruling }
             let event = try opener.event(of: label)
-            replay.take(event)
+            replay.apply(event)
             registry.endAllowances(after: event, on: label.id, ofUser: label.userKey)
         case .outcome(var new, _):
             if let ruling = self[otherRulingOf: new.report.id] { new.ruling = ruling }
-            replay.take(try opener.event(of: new))
+            replay.apply(try opener.event(of: new))
         case .fill(.profiles, _): break
         case .fill(.counters(let step), _):
             let parts = try profiles.counters.order(at: step.from).parts(of: history.payments(of: step), sealer)
@@ -189,7 +189,7 @@ public struct LedgerHistoryReplay {
         let counts = profiles.count(undecided: event.withoutOutcome)
         profiles.rollBack(to: savepoint)
         profiles.records.releaseSavepoints()
-        return trialCounters?.ofTheTime(counts) ?? counts
+        return trialCounters?.ofPastRules(counts) ?? counts
     }
 
     private mutating func adoptCounters() {

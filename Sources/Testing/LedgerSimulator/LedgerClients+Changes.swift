@@ -312,7 +312,7 @@ extension LedgerClients {
             let policy = RetentionPolicy(days: days, fraudDays: days + 10, legitimateDays: days + 3)
             return .setRetention(random.chance(percent: 15) ? nil : policy)
         }
-        let end = Expiry.Place(
+        let end = Expiry.Position(
             occurredAtMicroseconds: world.time.now + 2_000 * SimulatedTime.day, id: TransactionID(rawValue: 0))
         let scope = Expiry.Scope.rows(after: .start, through: end, count: 1)
         return .expire(Expiry(policy: policy, heldUsers: state.privacy.heldUsers, scope: scope))

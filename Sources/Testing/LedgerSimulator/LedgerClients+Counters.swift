@@ -51,7 +51,7 @@ extension LedgerClients {
 
     /// As `CounterService.fill`, but any node may think that it leads.
     func fillCounters(at machine: LedgerMachine, _ node: LedgerMachine.Process) {
-        let state = node.sequencer.committedFold.state
+        let state = node.sequencer.committedState.state
         guard machine.store.applied >= state.applied, let order = state.profiles.counters.nextFill,
             let began = state.changes.index(of: order.filling.revision)
         else { return }

@@ -15,7 +15,7 @@ extension LedgerClients {
 
     /// As `ShardSweep`, but any node may search, one entry has many shards, and the findings may come late.
     fileprivate func sweep(at machine: LedgerMachine, _ node: LedgerMachine.Process) {
-        let state = node.sequencer.committedFold.state
+        let state = node.sequencer.committedState.state
         guard machine.store.applied >= state.applied else { return }
         do {
             let sweep = try search(state, erasures: Array(state.privacy.unswept.prefix(4)), machine.store)

@@ -39,7 +39,7 @@ extension LedgerClients {
 
     /// As the leader's jobs, but any node may read, several may do so at once, a step may come late, and nothing pauses.
     fileprivate func continueUndo(at machine: LedgerMachine, _ node: LedgerMachine.Process) {
-        let state = node.sequencer.committedFold.state
+        let state = node.sequencer.committedState.state
         guard state.importUndo != nil, machine.store.applied == state.applied else { return }
         do {
             let step: any Change =
@@ -59,7 +59,7 @@ extension LedgerClients {
     /// Otherwise few runs would get to the end.
     private func continueUndoSoon() {
         cluster.after(30 * millisecond) { [self] in
-            let ready = world.machines.filter { $0.store.applied == $0.process?.sequencer.foldedIndex }
+            let ready = world.machines.filter { $0.store.applied == $0.process?.sequencer.stateIndex }
             if let machine = ready.max(by: { $0.store.applied < $1.store.applied }), let node = machine.process {
                 continueUndo(at: machine, node)
             }
@@ -100,11 +100,11 @@ extension MemoryStore {
             bodies.arrival = max(bodies.arrival ?? 0, row.occurredAt)
             let body = row.amendments.newest() ?? row.body
             let event = try bodies.event(id, row.userKey, body, group: 0).with(row.outcomes.newest())
-            profiles.fold(event, nil, row.ruling)
+            profiles.apply(event, nil, row.ruling)
             profiles.count(event, row.ruling)
             guard let verdict = row.label?.verdict else { continue }
             let label = LabelEvent(payment: event, verdict: verdict, labelledAtMicroseconds: 0, ruling: row.ruling)
-            profiles.fold(label)
+            profiles.apply(label)
             profiles.count(label)
         }
         return profiles
@@ -112,8 +112,10 @@ extension MemoryStore {
 }
 
 extension LedgerModel {
-    mutating func follow(_ deletion: ImportDeletion, _ observed: ObservedTake) throws(Violation) {
-        guard observed.take.outcome.decoded(as: ImportDeletion.self) == .changed, deletion.entry != nil else { return }
+    mutating func follow(_ deletion: ImportDeletion, _ observed: ObservedUpdate) throws(Violation) {
+        guard observed.update.outcome.decoded(as: ImportDeletion.self) == .changed, deletion.entry != nil else {
+            return
+        }
         let ids = Set(deletion.payments.map(\.id))
         for id in ids {
             try require(payments[id]?.importName, is: deletion.target.name, "undo: the import of a deleted payment")

@@ -38,8 +38,8 @@ final class LedgerMachine: StateMachine, @unchecked Sendable {
     private var isApplyScheduled = false
     private var mayLead = true
     private var refusedEpoch: UInt64 = 0
-    /// The leader's newest take with an entry.
-    private var newest: ObservedTake?
+    /// The leader's newest proposed update with an entry.
+    private var newest: ObservedUpdate?
     /// Where consensus has put the entry that it is being given.
     private var accepted: LedgerWorkload.Slot?
     private var reads: [UInt64: @Sendable (LogIndex?) -> Void] = [:]
@@ -58,19 +58,19 @@ final class LedgerMachine: StateMachine, @unchecked Sendable {
     // MARK: The process
 
     func start() {
-        guard let fold = readFold() else { return }
+        guard let initial = readState() else { return }
         checkpoints.start()
         let sealer = Sealer(Keys.ring)
         let clock = ClusterClock(
             wall: { self.world.time.wall(at: self.node.position) }, monotonic: { self.world.time.monotonic })
         let sequencer = Sequencer(
             consensus: self, database: self, sealer: sealer, blindIndex: Keys.blindIndex, checkpoints: checkpoints,
-            fold: fold, limits: world.shape.limits, clock: clock, logger: Self.logger
+            initial: initial, limits: world.shape.limits, clock: clock, logger: Self.logger
         ) { error in
-            if self.process != nil, !(error is RaftLogFailure) { self.cluster.fail("fold: \(self.node.id): \(error)") }
+            if self.process != nil, !(error is RaftLogFailure) { self.cluster.fail("state: \(self.node.id): \(error)") }
         }
         sequencer.founding = VersionChange(to: world.shape.firstVersion)
-        sequencer.onTake = { self.observe($0) }
+        sequencer.onProposedUpdate = { self.observe($0) }
         let now: @Sendable () -> ContinuousClock.Instant = { self.instant }
         let isRecent: @Sendable (TransactionID) -> Bool = { [recent = sequencer.recentPayments] in recent[$0] != nil }
         let forwarder = LeaderForwarder(limits: world.shape.forwarding, now: now, isRecent: isRecent) {
@@ -89,10 +89,10 @@ final class LedgerMachine: StateMachine, @unchecked Sendable {
         node.after(1) { self.tick() }
     }
 
-    private func readFold() -> CommittedFold? {
+    private func readState() -> CommittedState? {
         do {
             let state = try checkpoints.readState()
-            return CommittedFold(state: state, term: saved.term, membership: saved.membership.membership)
+            return CommittedState(state: state, term: saved.term, membership: saved.membership.membership)
         } catch {
             cluster.fail("checkpoint: \(node.id): \(error)")
             return nil
@@ -101,7 +101,7 @@ final class LedgerMachine: StateMachine, @unchecked Sendable {
 
     func stop() {
         guard let process = process.take() else { return }
-        if !cluster.isHostile { world.history.keep(process.sequencer.committedFold.state, store) }
+        if !cluster.isHostile { world.history.keep(process.sequencer.committedState.state, store) }
         reads = [:]
         checkpoints.stop()
         process.sequencer.stop()
@@ -144,7 +144,7 @@ final class LedgerMachine: StateMachine, @unchecked Sendable {
             self.waking = nil
             guard let milliseconds = sequencer.work() else { return }
             if sequencer.state.pendingCount > 1 { self.cluster.count(Counted.secondEntry) }
-            self.node.noteApplied(sequencer.foldedIndex)
+            self.node.noteApplied(sequencer.stateIndex)
             self.wake(after: max(1, milliseconds) * millisecond)
         }
     }
@@ -172,8 +172,8 @@ final class LedgerMachine: StateMachine, @unchecked Sendable {
 
     func backlog(through index: LogIndex) -> String? {
         guard let process else { return "has no ledger" }
-        guard process.sequencer.foldedIndex == index, store.applied == index else {
-            return "has folded \(process.sequencer.foldedIndex) and stored \(store.applied) of \(index)"
+        guard process.sequencer.stateIndex == index, store.applied == index else {
+            return "has applied \(process.sequencer.stateIndex) and stored \(store.applied) of \(index)"
         }
         return process.forwarder.depth == 0 ? nil : "owes a request its answer"
     }
@@ -184,11 +184,11 @@ final class LedgerMachine: StateMachine, @unchecked Sendable {
         process?.forwarder.submit(proposal, deadline: instant + .seconds(3), answer: answer)
     }
 
-    private func observe(_ take: Take) {
+    private func observe(_ update: ProposedUpdate) {
         guard let state = process?.sequencer.state else { return }
-        cluster.note("\(node.id) takes \(take.proposal.summary): \(take.outcome.summary)")
-        let observed = ObservedTake(take, at: cluster.now, trueTime: world.time.now)
-        if take.command != nil {
+        cluster.note("\(node.id) proposes \(update.proposal.summary): \(update.outcome.summary)")
+        let observed = ObservedUpdate(update, at: cluster.now, trueTime: world.time.now)
+        if update.command != nil {
             newest = observed
         } else if state.pendingCount > 0 {
             newest?.reads.append(observed)
@@ -269,9 +269,9 @@ final class LedgerMachine: StateMachine, @unchecked Sendable {
         }
         if sent.store.applied > store.applied { store = sent.store }
         flushed = store
-        guard let fold = readFold() else { return false }
-        do { try sequencer.replaceFold(by: fold) } catch { cluster.fail("snapshot: \(node.id): \(error)") }
-        node.noteApplied(sequencer.foldedIndex)
+        guard let snapshot = readState() else { return false }
+        do { try sequencer.replaceState(by: snapshot) } catch { cluster.fail("snapshot: \(node.id): \(error)") }
+        node.noteApplied(sequencer.stateIndex)
         cluster.count(Counted.snapshot)
         return true
     }
@@ -297,7 +297,7 @@ extension LedgerMachine: Consensus {
                 node.step(.propose(byteCounts: [payload.count], term: term), payloads: [payload])
             }
             if let accepted {
-                world.history.takes[accepted] = observed
+                world.history.updates[accepted] = observed
             } else {
                 refusedEpoch = max(refusedEpoch, epoch)
             }

@@ -46,7 +46,7 @@ extension LedgerModel {
 
     /// Returns the payment's decision, which is the detector's and not the model's business.
     private mutating func store(
-        _ record: ProposedRecord, raisesAlert: Bool, _ stored: inout Stored, _ observed: ObservedTake
+        _ record: ProposedRecord, raisesAlert: Bool, _ stored: inout Stored, _ observed: ObservedUpdate
     ) throws(Violation) -> ScoredDecision {
         guard let row = stored.records.popFirst(), row.id == record.id, row.fingerprint == record.fingerprint else {
             throw Violation(description: "durability: a new payment is not in the entry: \(record.id)")
@@ -110,12 +110,12 @@ extension LedgerModel {
     }
 
     mutating func follow(
-        _ group: ProposedGroup, _ outcome: GroupOutcome, _ stored: inout Stored, _ observed: ObservedTake
+        _ group: ProposedGroup, _ outcome: GroupOutcome, _ stored: inout Stored, _ observed: ObservedUpdate
     ) throws(Violation) {
         count(Counted.answer(outcome.kind))
         if group.stream != nil { return try follow(group.origins, group, outcome, &stored, observed) }
         if !group.reports.isEmpty { return try follow(riders: group.reports, outcome, &stored, observed) }
-        let time = observed.take.timeMicroseconds
+        let time = observed.update.timeMicroseconds
         if let first = group.key.flatMap({ keys[$0] }), time - first.acceptedAtMicroseconds < SimulatedTime.day {
             let isSame = first.fingerprint == group.keyFingerprint
             let expected: GroupOutcome = isSame ? .duplicateKey(first: first.first, count: first.count) : .keyReused
@@ -154,9 +154,9 @@ extension LedgerModel {
 
     private mutating func follow(
         _ origins: [StreamOrigin], _ group: ProposedGroup, _ outcome: GroupOutcome, _ stored: inout Stored,
-        _ observed: ObservedTake
+        _ observed: ObservedUpdate
     ) throws(Violation) {
-        let time = observed.take.timeMicroseconds
+        let time = observed.update.timeMicroseconds
         for range in origins.map(\.range) {
             let next = offsets[range.partition] ?? range.expectedOffset
             if next == range.expectedOffset, waiting[range.partition, default: []].isSuperset(of: range.waits.ended) {
@@ -181,7 +181,7 @@ extension LedgerModel {
         var accepted = 0
         var dropped = 0
         var erased = 0
-        for (record, (origin, offset)) in zip(group.records, group.places) {
+        for (record, (origin, offset)) in zip(group.records, group.recordOffsets) {
             let partition = origins[origin].range.partition
             let known = fingerprint(of: record, stored)
             if isErased(record.userKey, at: offset, of: partition) {
@@ -238,10 +238,10 @@ extension LedgerModel {
     }
 
     mutating func answer(
-        _ label: ProposedLabel, _ given: LabelOutcome, _ stored: inout Stored, _ observed: ObservedTake
+        _ label: ProposedLabel, _ given: LabelOutcome, _ stored: inout Stored, _ observed: ObservedUpdate
     ) -> LabelOutcome {
         if let first = labelAnswers[label.number] {
-            let isRecent = observed.take.timeMicroseconds - first.at < SimulatedTime.day
+            let isRecent = observed.update.timeMicroseconds - first.at < SimulatedTime.day
             if isRecent || given == first.outcome && stored.labels.first?.number != label.number {
                 return first.outcome
             }
@@ -251,7 +251,7 @@ extension LedgerModel {
         else { return .unknownTransaction }
         var time = label.labelledAtMicroseconds
         let countsByTime = time != ProposedLabel.undated
-        if time == ProposedLabel.undated { time = max(observed.take.timeMicroseconds, payment.label?.at ?? 0) }
+        if time == ProposedLabel.undated { time = max(observed.update.timeMicroseconds, payment.label?.at ?? 0) }
         let new = Label(label, at: time)
         if let new, let latest = payment.label {
             let isRepeated = latest.verdict == new.verdict && (!countsByTime || time <= latest.at)
@@ -264,11 +264,12 @@ extension LedgerModel {
             new == nil ? withdraw(label.id, isVerdict: label.isVerdict) : self.label(label.id, new)
         guard let outcome = made else { return .unchanged }
         _ = stored.labels.popFirst()
-        labelAnswers[label.number] = (outcome, observed.take.timeMicroseconds)
+        labelAnswers[label.number] = (outcome, observed.update.timeMicroseconds)
         return outcome
     }
 
-    mutating func answer(_ review: ProposedReview, _ given: ReviewOutcome, _ observed: ObservedTake) -> ReviewOutcome {
+    mutating func answer(_ review: ProposedReview, _ given: ReviewOutcome, _ observed: ObservedUpdate) -> ReviewOutcome
+    {
         guard let payment = payments[review.id], let alert = payment.alert,
             given != .unknownAlert || !mayMiss(review.id, for: review.number)
         else { return .unknownAlert }
@@ -291,21 +292,22 @@ extension LedgerModel {
         }
         guard let verdict else { return .reviewed(after, label: nil) }
         guard verdict != payment.label?.verdict else { return .reviewed(after, label: .unchanged) }
-        let time = max(observed.take.timeMicroseconds, payment.label?.at ?? 0)
+        let time = max(observed.update.timeMicroseconds, payment.label?.at ?? 0)
         return .reviewed(after, label: label(review.id, Label(verdict: verdict, at: time, isVerdict: true)))
     }
 
     // MARK: Imports
 
     /// Every import of the clients has a label.
-    mutating func follow(_ batch: ProposedImport, _ outcome: ImportOutcome, _ observed: ObservedTake) throws(Violation)
+    mutating func follow(_ batch: ProposedImport, _ outcome: ImportOutcome, _ observed: ObservedUpdate)
+        throws(Violation)
     {
         try checkReuse(of: batch.records, refused: outcome.reused)
         guard outcome.reused.isEmpty else {
-            return try require(observed.take.command == nil, "import: a refused batch has an entry")
+            return try require(observed.update.command == nil, "import: a refused batch has an entry")
         }
         let number = UInt128(batch.labels[0].label.number)
-        var (stored, expected) = (Stored(observed.take.command), ImportOutcome())
+        var (stored, expected) = (Stored(observed.update.command), ImportOutcome())
         let own = Set(stored.records.map(\.id))
         // Labels that change nothing, whether or not the leader has found their payments.
         var doubtful = 0

@@ -7,7 +7,7 @@ internal import Ledger
 extension LedgerModel {
     /// The reports of requests get the answers that they would get in entries of their own.
     mutating func follow(
-        riders: [ProposedReport], _ outcome: GroupOutcome, _ stored: inout Stored, _ observed: ObservedTake
+        riders: [ProposedReport], _ outcome: GroupOutcome, _ stored: inout Stored, _ observed: ObservedUpdate
     ) throws(Violation) {
         guard case .reported(let answers) = outcome, answers.count == riders.count else {
             throw Violation(description: "outcomes: reports are answered as \(outcome.kind)")
@@ -26,13 +26,13 @@ extension LedgerModel {
     /// Returns the reports of a stream's group that must be settled. The leader may fail to find a payment of an earlier
     /// entry, and then all reports about it wait.
     mutating func follow(
-        reportsOf group: ProposedGroup, settled: [UInt32], _ stored: inout Stored, _ observed: ObservedTake
+        reportsOf group: ProposedGroup, settled: [UInt32], _ stored: inout Stored, _ observed: ObservedUpdate
     ) -> [UInt32] {
         let ids = group.reports.map { report in
             report.references.first.map { references[$0]?.id } ?? report.content.id
         }
         let found = stored.reported.union(settled.compactMap { ids[Int($0)] })
-        let inEntry = Set(Stored(observed.take.command).records.map(\.id))
+        let inEntry = Set(Stored(observed.update.command).records.map(\.id))
         var expected: [UInt32] = []
         for (index, report) in group.reports.enumerated() {
             guard let id = ids[index], let payment = payments[id], found.contains(id) || inEntry.contains(id) else {

@@ -89,28 +89,29 @@ struct LedgerModel {
     mutating func noteChange() { changes += 1 }
 
     /// Does what the proposal asks, and throws unless the leader has come to the same.
-    mutating func follow(_ observed: ObservedTake) throws(Violation) {
-        let take = observed.take
+    mutating func follow(_ observed: ObservedUpdate) throws(Violation) {
+        let update = observed.update
         try require(
-            take.timeMicroseconds <= observed.trueTime + 2 * ClusterClock.toleranceMicroseconds,
-            "time: the cluster's time is ahead by \(take.timeMicroseconds - observed.trueTime) µs")
-        for (request, _) in take.requests {
+            update.timeMicroseconds <= observed.trueTime + 2 * ClusterClock.toleranceMicroseconds,
+            "time: the cluster's time is ahead by \(update.timeMicroseconds - observed.trueTime) µs")
+        for (request, _) in update.requests {
             guard let first = answers[request.value],
-                take.timeMicroseconds - first.at < (request.fingerprint == nil ? 600_000_000 : SimulatedTime.day)
+                update.timeMicroseconds - first.at < (request.fingerprint == nil ? 600_000_000 : SimulatedTime.day)
             else { continue }
             count(Counted.answer("repeated"))
             return try require(
-                take.command == nil && take.outcome == .repeated(Answer(to: request, outcome: first.outcome.encoded)),
+                update.command == nil
+                    && update.outcome == .repeated(Answer(to: request, outcome: first.outcome.encoded)),
                 "exactly once: a repeated request does not get its first answer")
         }
         let before = (changes, settings)
-        switch (take.proposal, take.outcome) {
+        switch (update.proposal, update.outcome) {
         case (.groups(let groups), .groups(let outcomes)):
-            var stored = Stored(take.command)
+            var stored = Stored(update.command)
             for (group, outcome) in zip(groups, outcomes) { try follow(group, outcome, &stored, observed) }
             try require(stored.records.isEmpty, "exactly once: the entry has a payment that nobody asked for")
         case (.labels(let labels), .labels(let outcomes)):
-            var stored = Stored(take.command)
+            var stored = Stored(update.command)
             for (label, outcome) in zip(labels, outcomes) {
                 try require(outcome, is: answer(label, outcome, &stored, observed), "labels: the answer")
                 if outcome == .outdated { count(Counted.answer("outdated")) }
@@ -132,26 +133,26 @@ struct LedgerModel {
         // A deposed leader may have missed an upgrade. The check of freshness shows that no client gets its answer.
         case (.change(_, let change, _), _)
         where type(of: change).kind.since > version:
-            try require(take.command == nil, "upgrade: a change is made before the cluster has its version")
+            try require(update.command == nil, "upgrade: a change is made before the cluster has its version")
         case (.change(_, RegistryChange.addToList(Allowances.list, let values, _), let precondition), _)
         where values.allSatisfy({ lastErasures[$0.key] ?? 0 > precondition?.basis?.erasureCount ?? .max }):
             count(Counted.allowedTooLate)
-            if case .change? = take.command {
+            if case .change? = update.command {
                 throw Violation(description: "erasure: a customer is allowed for a payment that was erased")
             }
         case (.change(_, RegistryChange.addToList(Allowances.list, _, _), let precondition?), _)
         where precondition.basis?.payments.contains(where: { payments[$0.id]?.label?.verdict == .fraud }) == true:
             count(Counted.allowedAfterFraud)
-            if case .change? = take.command {
+            if case .change? = update.command {
                 throw Violation(description: "labels: a customer is allowed for a payment that is labelled as fraud")
             }
         // The leader has forgotten labels that may have come since the basis was read.
         case (.change(_, RegistryChange.addToList(Allowances.list, _, _), _), let outcome)
         where outcome.decoded(as: RegistryChange.self) == .refused(.preconditionFailed):
-            try require(take.command == nil, "answer: a refused allowance is made")
+            try require(update.command == nil, "answer: a refused allowance is made")
         case (.change(_, RegistryChange.putRules(let text, _, _, _), _), _)
         where version >= .v0_6 && text.contains(LedgerClients.storedCounterEnd):
-            if case .change? = take.command {
+            if case .change? = update.command {
                 throw Violation(description: "upgrade: rules of the first language are stored after their conversion")
             }
         case (.change(_, let removal as DeadLetterRemoval, _), _): follow(removal)
@@ -164,13 +165,13 @@ struct LedgerModel {
             try settings.follow(observed)
         }
         try require(
-            take.command != nil || before == (changes, settings), "durability: a change is answered and has no entry")
-        for case (let request, let answer?) in take.requests {
+            update.command != nil || before == (changes, settings), "durability: a change is answered and has no entry")
+        for case (let request, let answer?) in update.requests {
             // The entry is that of other outcomes.
             if case .outcomes = answer, answer.isRefusal { continue }
             let mustBeKept = request.fingerprint != nil && !answer.isRefusal
-            try require(take.command != nil || !mustBeKept, "exactly once: the answer to a key is not kept")
-            if take.command != nil { answers[request.value] = (answer, take.timeMicroseconds) }
+            try require(update.command != nil || !mustBeKept, "exactly once: the answer to a key is not kept")
+            if update.command != nil { answers[request.value] = (answer, update.timeMicroseconds) }
         }
     }
 
@@ -185,9 +186,9 @@ struct LedgerModel {
     // MARK: Deletions
 
     private mutating func follow(
-        _ change: PrivacyChange, _ outcome: PrivacyOutcome?, _ observed: ObservedTake
+        _ change: PrivacyChange, _ outcome: PrivacyOutcome?, _ observed: ObservedUpdate
     ) throws(Violation) {
-        let time = observed.take.timeMicroseconds
+        let time = observed.update.timeMicroseconds
         switch change {
         case .erase(let request, let users, _, let ends):
             let isHeld = users.contains(where: settings.holds.contains)

@@ -22,7 +22,7 @@ struct LedgerShape {
     var forwarding = LeaderForwarder.Limits()
     let firstVersion: ClusterVersion
     let lookUpDelay: Microseconds
-    /// How many times slower than the fold PostgreSQL is.
+    /// How many times slower than the ledger PostgreSQL is.
     let storeSlowness: Int
     /// These two are about the state's store and the checkpoints.
     let writeDelay: Microseconds

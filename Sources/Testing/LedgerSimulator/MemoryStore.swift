@@ -82,7 +82,7 @@ package struct MemoryStore: Equatable, Sendable {
         }
         .sorted { ($0.value.occurredAt, $0.key) > ($1.value.occurredAt, $1.key) }.prefix(limit)
         let end = rows.dropFirst(limit - 1).first.map {
-            Filling.Place(occurredAtMicroseconds: $1.occurredAt, id: $0.rawValue)
+            Filling.Position(occurredAtMicroseconds: $1.occurredAt, id: $0.rawValue)
         }
         let settled = rows.filter { $1.index < began }.map { Self.settled($0, $1, before: began) }
         return (FillStep(from: filling, through: end), settled)
@@ -205,7 +205,7 @@ package struct MemoryStore: Equatable, Sendable {
             }
             payments[label.id]?.label = label
             payments[label.id]?.labels[applied] = label
-            payments[label.id]?.sources.note(label.verdict, source: label.source, at: label.labelledAtMicroseconds)
+            payments[label.id]?.sources.record(label.verdict, source: label.source, at: label.labelledAtMicroseconds)
         }
         try require(
             labels.allSatisfy { payments[$0.id]?.label?.verdict == counting[$0.id] }, "labels: a wrong previous verdict"

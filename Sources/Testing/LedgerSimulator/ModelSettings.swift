@@ -58,8 +58,8 @@ struct ModelSettings: Equatable {
         }
     }
 
-    mutating func follow(_ observed: ObservedTake) throws(Violation) {
-        switch (observed.take.proposal, observed.take.outcome) {
+    mutating func follow(_ observed: ObservedUpdate) throws(Violation) {
+        switch (observed.update.proposal, observed.update.outcome) {
         case (.change(let author, let change, _), .change(let encoded)):
             switch (change, encoded.outcome) {
             case (let change as RegistryChange, let outcome as AccessOutcome): try hold(change, by: author, outcome)
@@ -80,7 +80,7 @@ struct ModelSettings: Equatable {
     }
 
     private mutating func follow(
-        _ change: RegistryChange, by author: String, _ effect: ChangeEffect, _ observed: ObservedTake
+        _ change: RegistryChange, by author: String, _ effect: ChangeEffect, _ observed: ObservedUpdate
     ) throws(Violation) {
         if author == "redoubt", case .removeFromList(let name, let keys) = change {
             let latest = observed.trueTime + ClusterClock.toleranceMicroseconds

@@ -79,9 +79,9 @@ final class SimulatedCheckpoints: Checkpoints, @unchecked Sendable {
         perform(.writingRecords) { try records.run() }
     }
 
-    func write(_ fold: CommittedFold) {
-        var state = fold.state
-        let position = FoldPosition(index: fold.index, term: fold.term, membership: fold.membership)
+    func write(_ committed: CommittedState) {
+        var state = committed.state
+        let position = FoldPosition(index: committed.index, term: committed.term, membership: committed.membership)
         perform(.writingRecords) { [self] in
             try state.records.flush()
             // A snapshot may have overtaken it.

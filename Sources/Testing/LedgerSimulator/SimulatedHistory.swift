@@ -8,15 +8,17 @@ internal import RaftLog
 internal import RaftSimulator
 internal import Security
 
-/// A leader's take, with what only the simulation knows.
-final class ObservedTake {
-    let take: Take
+/// A leader's proposed update, with what only the simulation knows.
+final class ObservedUpdate {
+    let update: ProposedUpdate
     let at: Microseconds
     let trueTime: Int64
-    /// The takes after it that changed nothing, and count if it does.
-    var reads: [ObservedTake] = []
+    /// The updates after it that changed nothing, and count if it does.
+    var reads: [ObservedUpdate] = []
 
-    init(_ take: Take, at: Microseconds, trueTime: Int64) { (self.take, self.at, self.trueTime) = (take, at, trueTime) }
+    init(_ update: ProposedUpdate, at: Microseconds, trueTime: Int64) {
+        (self.update, self.at, self.trueTime) = (update, at, trueTime)
+    }
 }
 
 /// All that has happened to a simulated ledger. After the end it is replayed on the model.
@@ -32,9 +34,9 @@ final class SimulatedHistory {
 
     /// The committed entries.
     private(set) var log: [LogEntry] = []
-    var takes: [LedgerWorkload.Slot: ObservedTake] = [:]
-    /// The takes that changed nothing, by the entry before them.
-    var reads: [LogIndex: [ObservedTake]] = [:]
+    var updates: [LedgerWorkload.Slot: ObservedUpdate] = [:]
+    /// The updates that changed nothing, by the entry before them.
+    var reads: [LogIndex: [ObservedUpdate]] = [:]
     var answers: [LogIndex: [Answer]] = [:]
     /// When the clients first sent a label or a review, by its number.
     var sentAt: [UInt128: Microseconds] = [:]
@@ -64,30 +66,30 @@ final class SimulatedHistory {
             if entry.kind == .command {
                 let (command, ownAnswers) = try Command.decodeWithAnswers(entry.payload)
                 kept[entry.index] = ownAnswers
-                guard let own = takes[LedgerWorkload.Slot(index: entry.index, term: entry.term)] else {
+                guard let own = updates[LedgerWorkload.Slot(index: entry.index, term: entry.term)] else {
                     throw Violation(description: "log: no leader has proposed entry \(entry.index)")
                 }
-                try require(command == own.take.command, "codec: entry \(entry.index) is not what was proposed")
+                try require(command == own.update.command, "codec: entry \(entry.index) is not what was proposed")
                 try checkSealing(of: command, state)
                 for name in command.names { count(Counted.entry(name)) }
                 observed = [own] + own.reads + observed
             }
-            let turns = state.memoryTurns
+            let turns = state.mapRotations
             try state.apply(entry.kind, entry.payload, at: entry.index, sealer: sealer)
             try store.apply(entry, sealer)
-            for (before, after) in zip(turns, state.memoryTurns) where before.mark != after.mark {
+            for (before, after) in zip(turns, state.mapRotations) where before.mark != after.mark {
                 count(Counted.turn(after.memory))
             }
             for one in observed {
                 defer { model.placeNewLetters(at: entry.index) }
                 do { try model.follow(one) } catch {
-                    throw Violation(description: "\(error), in \(one.take.proposal.summary) at entry \(entry.index)")
+                    throw Violation(description: "\(error), in \(one.update.proposal.summary) at entry \(entry.index)")
                 }
-                for (name, part) in zip(one.take.proposal.names, one.take.outcome.parts) {
+                for (name, part) in zip(one.update.proposal.names, one.update.outcome.parts) {
                     given[name, default: []].append(part)
                 }
             }
-            if let command = observed.first?.take.command {
+            if let command = observed.first?.update.command {
                 model.followRebuild(by: command)
                 try model.noteLosses(in: state, by: command)
             }

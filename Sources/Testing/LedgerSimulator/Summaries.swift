@@ -57,7 +57,7 @@ enum Counted {
         ]
         + [cacheFull, writeFailed, checkpointCut, storeOpened, idSwept, erasureSwept]
         + (entries + ControlState.kinds.filter { $0 != RecallStep.self }.map { $0.kind.name }).map(entry)
-        + LedgerState().memoryTurns.map { turn($0.memory) }
+        + LedgerState().mapRotations.map { turn($0.memory) }
         + [
             "accepted", "duplicateKey", "keyReused", "idReused", "streamed", "streamRefused", "outdated", "repeated",
             "referenceReused", "duplicateOf", "conflict", "reported",

@@ -38,11 +38,11 @@ package protocol StateMachine: AnyObject {
     func backlog(through index: LogIndex) -> String?
 }
 
-/// The last entry that is folded into a state.
+/// The last entry that is applied to a state.
 package struct FoldPosition {
     package var index: LogIndex
     package var term: Term
-    /// The newest one of the folded entries, of a snapshot, or of the founding.
+    /// The newest one of the applied entries, of a snapshot, or of the founding.
     package var membership: (index: LogIndex, membership: Membership)
 
     package init(index: LogIndex = .zero, term: Term = .zero, membership: Membership) {

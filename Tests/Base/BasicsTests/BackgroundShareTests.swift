@@ -15,7 +15,7 @@ import Testing
     private func decide(_ share: BackgroundShare, entries: Int = 10, everyMilliseconds step: Int = 5) {
         for _ in 0..<entries {
             time.withLock { $0 += .milliseconds(step) }
-            share.noteDecisions()
+            share.countDecisions()
         }
     }
 
@@ -33,9 +33,9 @@ import Testing
 
     @Test func `holds beside batches too, but not for the writes of the state`() {
         let share = makeShare()
-        share.noteBatches(ofPayments: 199)
+        share.countBatches(ofPayments: 199)
         #expect(!share.isGivingWay)
-        share.noteBatches(ofPayments: 1)
+        share.countBatches(ofPayments: 1)
         #expect(share.isGivingWay && !share.withoutBatches.isGivingWay)
         decide(share)
         #expect(share.withoutBatches.isGivingWay)
@@ -43,7 +43,7 @@ import Testing
 
     @Test func `holds after one entry that many requests have waited for`() {
         let share = makeShare()
-        share.noteDecisions(ofRequests: 40)
+        share.countDecisions(ofRequests: 40)
         #expect(share.isGivingWay)
     }
 

@@ -135,7 +135,7 @@ private struct Stream {
     @Test func `is not spent by old payments`() {
         var budget = AlertBudget()
         let (today, lastWeek) = (AlertBudget.Turn(.standard, at: newYear), newYear - 7 * 86_400_000_000)
-        budget.note(.approve, today)
+        budget.record(.approve, today)
         for turn in [AlertBudget.Turn(.standard, at: newYear, occurredAt: lastWeek), .init(.standard, at: lastWeek)] {
             #expect(outcomes(50, .doubtful, turn, &budget).last == .heldBack)
         }
@@ -147,10 +147,10 @@ private struct Stream {
     func volume() {
         var budget = AlertBudget()
         for decision in [Decision.approve, .review, .block, .block] {
-            budget.note(decision, .init(.standard, at: 3_600_000_000))
+            budget.record(decision, .init(.standard, at: 3_600_000_000))
         }
         #expect(DailyVolume.Outcome.allCases.map(budget.volume.total) == [1, 0, 1, 2, 0, 0])
-        budget.note(.approve, .init(.standard, at: 30 * 3_600_000_000))
+        budget.record(.approve, .init(.standard, at: 30 * 3_600_000_000))
         #expect(DailyVolume.Outcome.allCases.map(budget.volume.total) == [1, 0, 0, 0, 0, 0])
     }
 

@@ -31,7 +31,7 @@ import Testing
                 choice: now.decision == nil ? choice : nil, fired: now.fired)
             let past = BacktestEffects.Past(
                 id: UInt128(cents), atMicroseconds: 0, decision: then.decision ?? .approve, score: 0, rules: old)
-            effects.note(assessment, of: event(cents: cents), past) { then.reasons.map(\.code) }
+            effects.add(assessment, of: event(cents: cents), past) { then.reasons.map(\.code) }
         }
         effects.settle { ids in Dictionary(uniqueKeysWithValues: ids.filter { $0 % 2 == 1 }.map { ($0, Verdict.fraud) })
         }

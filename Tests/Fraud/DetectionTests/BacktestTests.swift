@@ -29,7 +29,7 @@ import Testing
     private func run(_ candidate: RuleProgram, _ history: [Payment]) -> BacktestReport {
         var backtest = Backtest(rules: candidate)
         for payment in history {
-            backtest.note(
+            backtest.add(
                 judge(candidate, payment.context), stored: payment.decision, id: payment.identifier,
                 atMicroseconds: payment.event.occurredAtMicroseconds)
         }
@@ -84,7 +84,7 @@ import Testing
     @Test func daysBeyondTheBoundCountOnlyInTheTotals() {
         var backtest = Backtest(rules: .standard)
         for day in 0..<(Backtest.maximumDays + 5) {
-            backtest.note(
+            backtest.add(
                 BacktestVerdict(decision: .approve, fired: ["amount_over_limit"]), stored: .approve, id: "t",
                 atMicroseconds: newYear + Int64(day) * 86_400_000_000)
         }
@@ -100,7 +100,7 @@ import Testing
             BacktestVerdict(decision: .review, fired: ["a", "model_amount", "no_model"]),
             BacktestVerdict(decision: .review, fired: ["b", "a"], inShadow: ["c"]),
         ].enumerated() {
-            backtest.note(verdict, stored: .review, id: "t", atMicroseconds: Int64(day) * 86_400_000_000)
+            backtest.add(verdict, stored: .review, id: "t", atMicroseconds: Int64(day) * 86_400_000_000)
         }
         let report = backtest.report
         #expect(report.fingerprint.isEmpty)
@@ -109,7 +109,7 @@ import Testing
         #expect(report.rules.map(\.hits) == [2, 1, 1])
         #expect(report.days.map(\.hits) == [[1, 0, 0], [1, 1, 1]])
         for number in 0..<1000 {
-            backtest.note(
+            backtest.add(
                 BacktestVerdict(decision: .approve, fired: ["r\(number)"]), stored: .approve, id: "t", atMicroseconds: 0
             )
         }

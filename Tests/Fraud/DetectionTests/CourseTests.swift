@@ -9,11 +9,11 @@ extension PaymentEvent {
 
 extension Profiles {
     mutating func report(_ outcome: PaymentOutcome, of payment: PaymentEvent, _ ruling: Ruling = .approve) {
-        fold(OutcomeEvent(PaymentFacts(payment, ruling), becomes: payment.with(outcome, code: nil)))
+        apply(OutcomeEvent(PaymentFacts(payment, ruling), becomes: payment.with(outcome, code: nil)))
     }
 
     mutating func confirm(_ payment: PaymentEvent, _ ruling: Ruling = .approve) {
-        fold(LabelEvent(payment: payment, verdict: .fraud, labelledAtMicroseconds: newYear, ruling: ruling))
+        apply(LabelEvent(payment: payment, verdict: .fraud, labelledAtMicroseconds: newYear, ruling: ruling))
     }
 }
 
@@ -24,7 +24,7 @@ struct CourseTests {
     /// A customer who has paid 10 EUR from device 1 in Germany on ten days.
     private func regular() -> Profiles {
         var profiles = Profiles()
-        for day in Int64(-10)..<0 { profiles.fold(event(country: "DE", device: 1, atSeconds: day * Self.day)) }
+        for day in Int64(-10)..<0 { profiles.apply(event(country: "DE", device: 1, atSeconds: day * Self.day)) }
         return profiles
     }
 
@@ -41,7 +41,7 @@ struct CourseTests {
     func `only a payment that went through teaches`(ruling: Ruling, outcome: PaymentOutcome?, course: Course) {
         var profiles = regular()
         let payment = event(merchant: 7, amount: 21_00, country: "FR", device: 2)
-        profiles.fold(payment, nil, ruling)
+        profiles.apply(payment, nil, ruling)
         if let outcome { profiles.report(outcome, of: payment, ruling) }
         let next = profiles.observe(event(merchant: 7, country: "FR", device: 2, atSeconds: 60)).features
         let taught: Float = course == .wentThrough ? 1 : 0
@@ -56,7 +56,7 @@ struct CourseTests {
     func `a late decline leaves what later payments have taught`(later: Int64) {
         var profiles = regular()
         let payments = (0...later).map { event(country: "FR", device: 2, atSeconds: 3_600 * $0) }
-        for payment in payments { profiles.fold(payment) }
+        for payment in payments { profiles.apply(payment) }
         profiles.report(.declined, of: payments[0])
         let next = profiles.observe(event(country: "FR", device: 2, atSeconds: 5 * Self.day)).features
         #expect(next[.deviceIsNew] == 0 && next[.countryIsNew] == 0)
@@ -68,7 +68,7 @@ struct CourseTests {
             let payment = event(user: number, atSeconds: Int64(number))
             let ruling: Ruling = number > 60 ? .block : .approve
             let sent = 21...60 ~= number ? payment.declined : payment
-            profiles.fold(sent, nil, ruling)
+            profiles.apply(sent, nil, ruling)
             if number > 18 { profiles.confirm(sent, ruling) }
         }
         let next = profiles.observe(event(atSeconds: Self.day)).features
@@ -86,7 +86,7 @@ struct CourseTests {
         let attempts = (0..<5).map { event(user: user, amount: 90_00, country: "DE", device: 2, atSeconds: 60 * $0) }
         let first = profiles.observe(attempts[0])
         for attempt in attempts.dropLast() {
-            profiles.fold(attempt)
+            profiles.apply(attempt)
             profiles.report(.declined, of: attempt)
         }
         let last = profiles.observe(attempts[4])
@@ -103,9 +103,9 @@ struct CourseTests {
 
     @Test func `other amounts, other merchants and blocked attempts are no retries`() {
         var profiles = regular()
-        profiles.fold(event(amount: 900_00).declined)
-        profiles.fold(event(merchant: 7, amount: 200_00, atSeconds: 60).declined)
-        profiles.fold(event(amount: 200_00, atSeconds: 120), nil, .block)
+        profiles.apply(event(amount: 900_00).declined)
+        profiles.apply(event(merchant: 7, amount: 200_00, atSeconds: 60).declined)
+        profiles.apply(event(amount: 200_00, atSeconds: 120), nil, .block)
         let next = profiles.observe(event(amount: 200_00, atSeconds: 180)).modelFeatures
         #expect([next[.count1h], next[.retries], next[.declinedOrders24h]] == [4, 0, 2])
     }
@@ -113,7 +113,7 @@ struct CourseTests {
     @Test(arguments: [(11, 1), (12, 13)] as [(Int64, Float)])
     func `endless retries all count`(declines: Int64, seen: Float) {
         var profiles = regular()
-        for second in 0..<declines { profiles.fold(event(atSeconds: second).declined) }
+        for second in 0..<declines { profiles.apply(event(atSeconds: second).declined) }
         #expect(profiles.observe(event(atSeconds: 60)).modelFeatures[.count1h] == seen)
     }
 }

@@ -11,7 +11,7 @@ struct DecodingFuzzTests {
         var random = SeededRandom(seed: 11)
         var original = Profiles()
         for position in 0..<120 { original.take(Self.payment(position, &random)) }
-        for position in 0..<40 { original.fold(label(Self.payment(position * 3, &random), .fraud)) }
+        for position in 0..<40 { original.apply(label(Self.payment(position * 3, &random), .fraud)) }
         let bytes = original.encoded
         var read = 0
         for _ in 0..<2000 {
@@ -22,7 +22,7 @@ struct DecodingFuzzTests {
                 let event = Self.payment(position * 50, &random)
                 let features = profiles.take(event)
                 for feature in Feature.allCases { #expect(features[feature].isFinite, "\(feature)") }
-                profiles.fold(label(event, position.isMultiple(of: 2) ? .fraud : .legitimate))
+                profiles.apply(label(event, position.isMultiple(of: 2) ? .fraud : .legitimate))
             }
             let again = profiles.encoded
             #expect(try #require(Self.profiles(again)).encoded == again)

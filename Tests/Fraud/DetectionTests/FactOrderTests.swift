@@ -64,10 +64,10 @@ private struct Story {
             switch step {
             case .payment:
                 if tokens.count == number { tokens.append(profiles.observe(now.event).token) }
-                profiles.fold(now.event, tokens[number], now.ruling)
+                profiles.apply(now.event, tokens[number], now.ruling)
                 profiles.count(now.event, now.ruling)
             case .outcome:
-                profiles.fold(OutcomeEvent(now, becomes: end.event))
+                profiles.apply(OutcomeEvent(now, becomes: end.event))
                 known[number].event = end.event
             case .label:
                 // Sometimes an analyst errs first.
@@ -76,7 +76,7 @@ private struct Story {
                         payment: now.event, verdict: verdict, previous: known[number].verdict,
                         labelledAtMicroseconds: 0,
                         ruling: now.ruling)
-                    profiles.fold(label)
+                    profiles.apply(label)
                     profiles.count(label)
                     known[number].verdict = verdict
                 }
@@ -120,12 +120,12 @@ struct FactOrderTests {
         var leader = Profiles()
         var follower = leader
         var savepoint: Profiles.Savepoint?
-        var lessons = Lessons()
+        var pending = PendingUpdates()
         var rulings = [Ruling]()
         var halfway: [UInt8] = []
         for (number, facts) in Story(seed: seed).facts.enumerated() {
-            if lessons.areDue(before: facts.event) || number == 150 {
-                leader.learn(&lessons, exchange(&rulings, with: []))
+            if pending.areDue(before: facts.event) || number == 150 {
+                leader.applyDecisions(&pending, exchange(&rulings, with: []))
                 #expect(leader.encoded == follower.encoded)
             }
             if number == 150 {
@@ -133,11 +133,11 @@ struct FactOrderTests {
                 savepoint = leader.makeSavepoint()
             }
             #expect(view(leader, of: facts.event) == view(follower, of: facts.event))
-            leader.foldAttempt(facts.event, leader.observe(facts.event).token, &lessons)
+            leader.applyAttempt(facts.event, leader.observe(facts.event).token, &pending)
             rulings.append(facts.ruling)
-            follower.fold(facts.event, nil, facts.ruling)
+            follower.apply(facts.event, nil, facts.ruling)
         }
-        leader.learn(&lessons, rulings)
+        leader.applyDecisions(&pending, rulings)
         let decoded = try Profiles(withRecords: leader.encoded)
         #expect(decoded.encoded == follower.encoded)
         #expect(decoded[user: 1] != nil)

@@ -47,7 +47,7 @@ import Testing
                 guard let count = field.categories else { continue }
                 #expect(0..<count ~= Int(token[field.rawValue]), "\(field)")
             }
-            profiles.fold(payment, token)
+            profiles.apply(payment, token)
         }
     }
 }

@@ -40,7 +40,7 @@ import Testing
     private func findings(_ events: [PaymentEvent], labels: [LabelEvent] = [], said: Set<Feature> = []) -> Findings {
         var profiles = Profiles()
         for event in events.dropLast() { profiles.take(event) }
-        for label in labels { profiles.fold(label) }
+        for label in labels { profiles.apply(label) }
         let last = events[events.count - 1]
         return Findings(
             last, profiles.observe(last), history: profiles[user: last.userKey]?.sequence ?? TokenSequence(), said: said

@@ -13,7 +13,7 @@ import Testing
     private func profiles(_ payments: [PaymentEvent], _ labels: [LabelEvent] = []) -> Profiles {
         var profiles = Profiles()
         for payment in payments { profiles.take(payment) }
-        for label in labels { profiles.fold(label) }
+        for label in labels { profiles.apply(label) }
         return profiles
     }
 
@@ -57,9 +57,9 @@ import Testing
         let expected = profiles(payments, payments.map { label($0, $0.userKey == 9 ? .fraud : .legitimate) })
         var relabelled = profiles(payments, payments.map { label($0, $0.userKey == 8 ? .fraud : .legitimate) })
         #expect(relabelled.encoded != expected.encoded)
-        relabelled.fold(label(payments[8], .legitimate, previous: .fraud))
-        relabelled.fold(label(payments[9], .fraud, previous: .legitimate))
-        relabelled.fold(label(payments[9], .fraud, previous: .fraud))
+        relabelled.apply(label(payments[8], .legitimate, previous: .fraud))
+        relabelled.apply(label(payments[9], .fraud, previous: .legitimate))
+        relabelled.apply(label(payments[9], .fraud, previous: .fraud))
         #expect(relabelled[merchant: 100] == expected[merchant: 100])
         #expect(relabelled[user: 9] == expected[user: 9])
         #expect(relabelled[user: 8] == expected[user: 8])
@@ -94,7 +94,7 @@ import Testing
         let usual = payment(2, atDay: 4, amount: 11_00)
         for payment in [unusual, usual] {
             profiles.take(payment)
-            profiles.fold(label(payment, .fraud))
+            profiles.apply(label(payment, .fraud))
         }
         #expect(profiles[merchant: 100]!.run.length == 2)
         #expect(profiles[merchant: 100]!.run.unexplained == 1)
@@ -110,7 +110,7 @@ import Testing
 
     @Test func aLabelOfAForgottenMerchantMakesItKnown() {
         var profiles = Profiles()
-        profiles.fold(label(payment(1, atDay: 1), .fraud))
+        profiles.apply(label(payment(1, atDay: 1), .fraud))
         #expect(profiles[user: 1] == nil)
         #expect(profiles[merchant: 100]?.run.length == 1)
         #expect(profiles.observe(payment(2, atDay: 2)).features[.merchantAgeDays] == FeatureVector.unknown)

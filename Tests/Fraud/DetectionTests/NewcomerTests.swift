@@ -11,7 +11,7 @@ struct NewcomerTests {
     /// One newcomer an hour, for twenty days.
     init() {
         for hour in 0..<Int64(480) {
-            profiles.fold(event(user: UInt64(1 + hour), amount: 40_00, atSeconds: hour * Span.hour))
+            profiles.apply(event(user: UInt64(1 + hour), amount: 40_00, atSeconds: hour * Span.hour))
         }
     }
 
@@ -31,9 +31,9 @@ struct NewcomerTests {
             let outcome = outcome(of: payment)
             let isBlocked = outcome.blocks
             if outcome.reviews, !isBlocked { reviews += 1 }
-            profiles.fold(payment, nil, isBlocked ? .block : .approve)
+            profiles.apply(payment, nil, isBlocked ? .block : .approve)
             if !isBlocked, isDeclined(number) {
-                profiles.fold(OutcomeEvent(PaymentFacts(payment), becomes: payment.declined))
+                profiles.apply(OutcomeEvent(PaymentFacts(payment), becomes: payment.declined))
             }
             return isBlocked
         }
@@ -56,7 +56,7 @@ struct NewcomerTests {
 
     @Test(arguments: [(Int64(11_00), false), (8_00, true)])
     mutating func `cheap tickets on one network pass, down to 10 EUR`(cents: Int64, isSuspect: Bool) {
-        for number in Int64(0)..<7 { profiles.fold(newcomer(number, amount: cents).from(ip: 9)) }
+        for number in Int64(0)..<7 { profiles.apply(newcomer(number, amount: cents).from(ip: 9)) }
         let reasons = outcome(of: newcomer(7, amount: cents).from(ip: 9)).reasons
         #expect(reasons.contains { $0.code == "crowd_on_network" } == isSuspect)
     }
@@ -69,10 +69,10 @@ struct NewcomerTests {
     ) {
         for number in Int64(0)..<30 {
             var payment = newcomer(number, amount: cents).from(ip: 9)
-            profiles.fold(payment)
+            profiles.apply(payment)
             let before = PaymentFacts(payment)
             payment.outcome = reported
-            profiles.fold(OutcomeEvent(before, becomes: payment))
+            profiles.apply(OutcomeEvent(before, becomes: payment))
         }
         let last = outcome(of: newcomer(30, amount: cents).from(ip: 9))
         #expect(last.blocks == isTest)
@@ -82,12 +82,12 @@ struct NewcomerTests {
     @Test func `an authorisation counts the same with its payment and later`() {
         var payment = newcomer(0, amount: 3_00)
         var later = profiles
-        later.fold(payment)
+        later.apply(payment)
         let before = PaymentFacts(payment)
         payment.outcome = .authorised
-        later.fold(OutcomeEvent(before, becomes: payment))
+        later.apply(OutcomeEvent(before, becomes: payment))
         var atOnce = profiles
-        atOnce.fold(payment)
+        atOnce.apply(payment)
         for each in [later, atOnce] {
             #expect(each[.merchantNewcomerAuthorisedShare, of: newcomer(1, amount: 3_00)] == 0.5)
         }
@@ -104,7 +104,7 @@ struct NewcomerTests {
     }
 
     @Test mutating func `nor is a sale during an outage`() {
-        for user in UInt64(1)...3 { profiles.fold(event(user: user, amount: 40_00, atSeconds: Self.start).declined) }
+        for user in UInt64(1)...3 { profiles.apply(event(user: user, amount: 40_00, atSeconds: Self.start).declined) }
         #expect(blocked(of: 0..<50) { _ in true }.isEmpty)
     }
 
@@ -113,7 +113,7 @@ struct NewcomerTests {
         for attempt in UInt64(0)..<60 {
             let guest = 1 + attempt / 3
             let order = event(user: 0, amount: 1_00, device: guest, atSeconds: Self.start + Int64(attempt))
-            profiles.fold(order.with(card: isSameCard ? guest : 1 + attempt).declined)
+            profiles.apply(order.with(card: isSameCard ? guest : 1 + attempt).declined)
         }
         #expect((profiles[.merchantNewcomerDeclineShare, of: newcomer(20)] == 0) == isSameCard)
     }
@@ -123,11 +123,11 @@ struct NewcomerTests {
     {
         for guest in UInt64(1)...40 {
             let time = Self.start + 2 * Int64(guest)
-            profiles.fold(event(user: 0, amount: 1_00, device: 100 + guest, atSeconds: time).declined)
+            profiles.apply(event(user: 0, amount: 1_00, device: 100 + guest, atSeconds: time).declined)
             guard guest.isMultiple(of: every) else { continue }
             for second: Int64 in 0...1 {
                 let order = event(user: 0, amount: cents, device: guest, atSeconds: time + second)
-                profiles.fold(order.with(card: guest).declined)
+                profiles.apply(order.with(card: guest).declined)
             }
         }
         #expect((profiles[.merchantNewcomerDeclineShare, of: newcomer(20)] == 0) == isOutage)
@@ -135,7 +135,7 @@ struct NewcomerTests {
 
     @Test mutating func `a guest's retries are one newcomer`() {
         for second in 0..<Int64(6) {
-            profiles.fold(event(user: 0, amount: 1_00, device: 7, atSeconds: Self.start + second).declined)
+            profiles.apply(event(user: 0, amount: 1_00, device: 7, atSeconds: Self.start + second).declined)
         }
         #expect(profiles[.merchantNewcomers, of: newcomer(9)] == 2)
     }

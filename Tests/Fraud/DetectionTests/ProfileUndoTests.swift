@@ -26,14 +26,14 @@ import Testing
                 var next = payment(step, &random)
                 // For a late one the profiles then forget times.
                 if random.below(4) == 0 { next = next.arrived(at: next.occurredAtMicroseconds) }
-                var lessons = Lessons()
-                profiles.foldAttempt(next, profiles.observe(next).token, &lessons)
-                profiles.learn(&lessons, [random.below(3) == 0 ? Ruling.block : .approve])
+                var pending = PendingUpdates()
+                profiles.applyAttempt(next, profiles.observe(next).token, &pending)
+                profiles.applyDecisions(&pending, [random.below(3) == 0 ? Ruling.block : .approve])
             }
             profiles.rollBack(to: savepoint)
             let isRestored = profiles.encoded == before
             #expect(isRestored, "step \(step)")
-            profiles.fold(payment(step, &random), nil, random.below(5) == 0 ? Ruling.block : .approve)
+            profiles.apply(payment(step, &random), nil, random.below(5) == 0 ? Ruling.block : .approve)
         }
         #expect(profiles[user: 1]?.merchantCount == UserProfile.maximumMerchants)
     }

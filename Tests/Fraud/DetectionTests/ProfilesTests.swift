@@ -26,54 +26,54 @@ import Testing
         }
     }
 
-    private func fold(_ step: Step, into profiles: inout Profiles) {
+    private func apply(_ step: Step, into profiles: inout Profiles) {
         switch step {
         case .payment(let payment): profiles.take(payment)
-        case .label(let label): profiles.fold(label)
+        case .label(let label): profiles.apply(label)
         }
     }
 
-    @Test func undoneIsAsIfNeverFolded() {
+    @Test func undoneIsAsIfNeverApplied() {
         var random = SeededRandom(8)
         let other = history(200, seed: 9)
         var plain = Profiles()
         var undoable = Profiles()
         for step in history(400, seed: 10) {
-            fold(step, into: &plain)
-            fold(step, into: &undoable)
+            apply(step, into: &plain)
+            apply(step, into: &undoable)
             let before = undoable.encoded
             let savepoint = undoable.makeSavepoint()
-            for _ in 0..<random.below(6) { fold(other.randomElement(using: &random)!, into: &undoable) }
+            for _ in 0..<random.below(6) { apply(other.randomElement(using: &random)!, into: &undoable) }
             undoable.rollBack(to: savepoint)
             #expect(undoable.encoded == before)
         }
         #expect(plain.encoded == undoable.encoded)
     }
 
-    @Test func decodedAndFoldedOnIsTheSameAsFoldedThrough() throws {
+    @Test func decodedAndAppliedOnIsTheSameAsAppliedThrough() throws {
         var through = Profiles()
         var restored = Profiles()
         for step in history(300, seed: 11) {
-            fold(step, into: &through)
+            apply(step, into: &through)
             restored = try Profiles(withRecords: restored.encoded)
-            fold(step, into: &restored)
+            apply(step, into: &restored)
         }
         #expect(restored.encoded == through.encoded)
     }
 
-    @Test func aCopyIsNotChangedByWhatIsFoldedAfterIt() {
+    @Test func aCopyIsNotChangedByWhatIsAppliedAfterIt() {
         var profiles = Profiles()
-        for step in history(100, seed: 12) { fold(step, into: &profiles) }
+        for step in history(100, seed: 12) { apply(step, into: &profiles) }
         let copy = profiles
         let before = copy.encoded
-        for step in history(100, seed: 13) { fold(step, into: &profiles) }
+        for step in history(100, seed: 13) { apply(step, into: &profiles) }
         #expect(copy.encoded == before)
         #expect(profiles.encoded != before)
     }
 
     @Test func cutBytesAreMalformed() throws {
         var profiles = Profiles()
-        for step in history(60, seed: 14) { fold(step, into: &profiles) }
+        for step in history(60, seed: 14) { apply(step, into: &profiles) }
         let bytes = profiles.encoded
         for count in stride(from: 0, to: bytes.count, by: 23) {
             #expect(throws: MalformedBytes.self) {
@@ -86,7 +86,7 @@ import Testing
         var random = SeededRandom(15)
         var profiles = Profiles()
         let steps = history(200, seed: 16)
-        for step in steps { fold(step, into: &profiles) }
+        for step in steps { apply(step, into: &profiles) }
         let bytes = profiles.encoded
         var survivors = 0
         for _ in 0..<1000 {
@@ -95,7 +95,7 @@ import Testing
             guard var restored = try? Profiles(withRecords: changed) else { continue }
             survivors += 1
             for step in steps.prefix(20) {
-                fold(step, into: &restored)
+                apply(step, into: &restored)
                 if case .payment(let payment) = step { expectFinite(restored.observe(payment).features) }
             }
         }
@@ -106,7 +106,7 @@ import Testing
         var profiles = Profiles()
         for step in history(2000, seed: 17) {
             if case .payment(let payment) = step { expectFinite(profiles.observe(payment).features) }
-            fold(step, into: &profiles)
+            apply(step, into: &profiles)
         }
         var extremes: [PaymentEvent] = []
         for time in [PaymentEvent.occurredAtRange.lowerBound, newYear, PaymentEvent.occurredAtRange.upperBound] {
@@ -122,7 +122,7 @@ import Testing
         for payment in extremes + extremes.reversed() + extremes {
             expectFinite(profiles.observe(payment).features)
             profiles.take(payment)
-            profiles.fold(label(payment, .fraud))
+            profiles.apply(label(payment, .fraud))
         }
     }
 
@@ -135,7 +135,7 @@ import Testing
 
     @Test func observingTwiceGivesTheSameAndChangesNothing() {
         var profiles = Profiles()
-        for step in history(100, seed: 18) { fold(step, into: &profiles) }
+        for step in history(100, seed: 18) { apply(step, into: &profiles) }
         let before = profiles.encoded
         let payment = event(user: 3, merchant: 4, atSeconds: 3_000_000)
         let (one, other) = (profiles.observe(payment), profiles.observe(payment))
@@ -161,7 +161,7 @@ import Testing
                     == {
                         replayed.append(token); return replayed.digest
                     }())
-            profiles.fold(payment, token)
+            profiles.apply(payment, token)
         }
         #expect(replayed == known.sequence)
     }

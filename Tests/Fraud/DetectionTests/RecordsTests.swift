@@ -28,7 +28,7 @@ private struct MirroredRecords {
         let savepoint = records.makeSavepoint()
         change(&random)
         // A write may end while the leader waits for a commit.
-        records.settle()
+        records.finishWrite()
         for _ in 0..<random.below(depth + 1) { speculate(depth: depth - 1, &random) }
         change(&random)
         guard random.below(2) == 0 else { return }
@@ -83,7 +83,8 @@ private struct MirroredRecords {
         var random = SeededRandom(seed)
         let failures = Mutex(SeededRandom(seed))
         let isFull: @Sendable () -> Bool = { failures.withLock { $0.below(3) == 0 } }
-        let storage = RecordStorage(cacheSize: CacheSize(bytes: cacheBytes)) { MemoryKeyValueStore(isFull: isFull)
+        let storage = RecordStorage(cacheSize: CacheSize(bytes: cacheBytes)) {
+            MemoryKeyValueStore(isFull: isFull)
         }
         var mirror = MirroredRecords(records: Records(in: storage))
         mirror.records.clock = newYear
@@ -94,7 +95,7 @@ private struct MirroredRecords {
             switch random.below(14) {
             case 0, 1: if mirror.records.pendingWrite == nil { mirror.records.seal() }
             case 2, 3: try? mirror.records.pendingWrite?.run()
-            case 4: mirror.records.settle()
+            case 4: mirror.records.finishWrite()
             case 5, 6:
                 mirror.speculate(depth: 2, &random)
                 mirror.records.releaseSavepoints()
@@ -109,7 +110,7 @@ private struct MirroredRecords {
                 let clock = mirror.records.clock
                 mirror.records = try Records(opening: store, in: storage)
                 mirror.records.clock = clock
-            case 10 where random.below(8) == 0: mirror.records.noteErasure(of: MirroredRecords.keys[0])
+            case 10 where random.below(8) == 0: mirror.records.recordErasure(of: MirroredRecords.keys[0])
             default: mirror.change(&random)
             }
             try mirror.check(&random)
@@ -150,7 +151,7 @@ private struct MirroredRecords {
         #expect(try records[shard: erased.shard].changedKeys(since: summary, at: records.clock) == [other])
 
         records[bytes: erased] = []
-        records.noteErasure(of: erased)
+        records.recordErasure(of: erased)
         try records.flush()
         #expect(try records[shard: erased.shard].changedKeys(since: summary, at: records.clock) == nil)
         try #require(records.stored.store).view().scan(StoreKey(prefix: 0)...StoreKey(prefix: .max, high: .max)) {

@@ -41,12 +41,12 @@ struct RulingTests {
     @Test func `reviews one payment at a merchant that the model has shut out for three days`() throws {
         func rulings(by detector: Detector, hasFraud: Bool = true) -> [Ruling] {
             var profiles = Profiles()
-            profiles.fold(event())
+            profiles.apply(event())
             if hasFraud { profiles.confirm(event()) }
             return [24, 48, 120, 144, 145, 168].map { (hour: Int64) in
                 let payment = event(user: UInt64(hour), atSeconds: 3_600 * hour)
                 let result = ruling(by: detector, of: payment, after: profiles)
-                profiles.fold(payment, nil, result)
+                profiles.apply(payment, nil, result)
                 return result
             }
         }
@@ -123,7 +123,7 @@ struct RulingTests {
             #expect(strictness[after.decision]! >= strictness[before.decision]!, "\(more)")
             #expect(after.isAlert || !before.isAlert, "\(more)")
             if after != before { stricter += 1 }
-            profiles.fold(payment)
+            profiles.apply(payment)
         }
         #expect(stricter >= 15)
     }
@@ -148,7 +148,7 @@ struct RulingTests {
         let meant = try detector(["when: outcome == declined, decision: review"])
         #expect(ruling(by: meant, of: attempt) == .review.with(.attack))
         var crowd = Profiles()
-        for user in UInt64(2)...4 { crowd.fold(event(user: user, device: 5).declined) }
+        for user in UInt64(2)...4 { crowd.apply(event(user: user, device: 5).declined) }
         #expect(ruling(by: suspicious, of: attempt, after: crowd) == .review.with(.attack).with(.clearable))
     }
 

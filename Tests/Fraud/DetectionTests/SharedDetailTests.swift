@@ -15,8 +15,8 @@ struct SharedDetailTests {
         throws
     {
         let orders = (1...30).map { order($0, at: $0 * gap) }
-        for order in orders { profiles.fold(order) }
-        profiles.fold(label(orders[20], .fraud))
+        for order in orders { profiles.apply(order) }
+        profiles.apply(label(orders[20], .fraud))
         profiles = try Profiles(withRecords: profiles.encoded)
         let features = profiles.observe(order(31, at: 31 * gap)).features
         #expect(features[.addressUsers] == 31)
@@ -25,8 +25,8 @@ struct SharedDetailTests {
     }
 
     @Test mutating func `old customers are no surge, and a dismissal ends one`() {
-        for user in Int64(1)...20 { profiles.fold(event(user: UInt64(user + 1), device: UInt64(user + 1))) }
-        for user in Int64(1)...20 { profiles.fold(order(user, at: 8 * Span.day)) }
+        for user in Int64(1)...20 { profiles.apply(event(user: UInt64(user + 1), device: UInt64(user + 1))) }
+        for user in Int64(1)...20 { profiles.apply(order(user, at: 8 * Span.day)) }
         #expect(profiles[.addressSurge, of: order(21, at: 8 * Span.day)] == 1)
         for user in Int64(21)...30 { profiles.review(order(user, at: 8 * Span.day)) }
         #expect(profiles[.addressSurge, of: order(31, at: 8 * Span.day)] == 11)
@@ -37,9 +37,9 @@ struct SharedDetailTests {
     @Test mutating func `a customer's cards count for a week, also those that come with the outcome`() throws {
         for day in Int64(0)..<9 {
             let payment = event(atSeconds: day * Span.day)
-            profiles.fold(payment)
+            profiles.apply(payment)
             let paid = payment.with(card: UInt64(1 + day)).with(.authorised, code: nil)
-            profiles.fold(OutcomeEvent(PaymentFacts(payment), becomes: paid))
+            profiles.apply(OutcomeEvent(PaymentFacts(payment), becomes: paid))
         }
         profiles = try Profiles(withRecords: profiles.encoded)
         #expect(profiles[.userCards7d, of: event(atSeconds: 8 * Span.day + 9).with(card: 9)] == 7)
@@ -53,18 +53,18 @@ struct SharedDetailTests {
     }
 
     @Test mutating func `a refund is measured against what went through`() throws {
-        profiles.fold(event(amount: 90_00))
-        profiles.fold(event(amount: 500_00, atSeconds: 1).declined)
+        profiles.apply(event(amount: 90_00))
+        profiles.apply(event(amount: 500_00, atSeconds: 1).declined)
         #expect(profiles.take(refund(60_00))[.refundExcess] == 0)
         profiles = try Profiles(withRecords: profiles.encoded)
         #expect(profiles[.refundExcess, of: refund(50_00)] == 20)
-        profiles.fold(OutcomeEvent(PaymentFacts(refund(60_00)), becomes: refund(60_00).declined))
+        profiles.apply(OutcomeEvent(PaymentFacts(refund(60_00)), becomes: refund(60_00).declined))
         #expect(profiles[.refundExcess, of: refund(90_00)] == 0)
         #expect(profiles[.refundExcess, of: refund(90_00, user: 2)] == 90)
     }
 
     @Test mutating func `also beyond the last 32 payments, and a guest's is unknown if an account has used the card`() {
-        for second in Int64(0)..<50 { profiles.fold(event(amount: 10_00, atSeconds: second).with(card: 3)) }
+        for second in Int64(0)..<50 { profiles.apply(event(amount: 10_00, atSeconds: second).with(card: 3)) }
         #expect(profiles[.refundExcess, of: refund(500_00)] == 0)
         #expect(profiles[.refundExcess, of: refund(600_00)] == 100)
         #expect(profiles[.refundExcess, of: refund(90_00, user: 0).with(card: 3)] == FeatureVector.unknown)
@@ -73,9 +73,9 @@ struct SharedDetailTests {
 
     @Test mutating func `a guest's card and e-mail address keep the balance`() throws {
         let payment = event(user: 0, amount: 20_00).with(email: 5)
-        profiles.fold(payment)
-        profiles.fold(OutcomeEvent(PaymentFacts(payment), becomes: payment.with(card: 3, email: 5).authorised))
-        profiles.fold(event(user: 0, amount: 900_00).with(card: 3, email: 5), nil, .block)
+        profiles.apply(payment)
+        profiles.apply(OutcomeEvent(PaymentFacts(payment), becomes: payment.with(card: 3, email: 5).authorised))
+        profiles.apply(event(user: 0, amount: 900_00).with(card: 3, email: 5), nil, .block)
         profiles = try Profiles(withRecords: profiles.encoded)
         #expect(profiles[.refundExcess, of: refund(90_00, user: 0).with(card: 3)] == 70)
         #expect(profiles.take(refund(20_00, user: 0).with(card: 4, email: 5))[.refundExcess] == 0)
@@ -107,8 +107,8 @@ struct SharedDetailTests {
             order.mailboxKey = 50
             return order
         }
-        profiles.fold(order(2, spelling: 2))
-        profiles.fold(label(order(2, spelling: 2), .fraud))
+        profiles.apply(order(2, spelling: 2))
+        profiles.apply(label(order(2, spelling: 2), .fraud))
         #expect(profiles[.emailFrauds, of: order(3, spelling: 3)] == 1)
         #expect(profiles[.emailFrauds, of: order(3, spelling: 2)] == 1)
         #expect(profiles[.emailFrauds, of: event(user: 3, atSeconds: 3).with(email: 50)] == 1)

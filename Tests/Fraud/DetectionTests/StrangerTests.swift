@@ -38,7 +38,7 @@ struct StrangerTests {
         first: Int64, second: Int64, days: Int64, device: UInt64, isRenewal: Bool
     ) {
         let users = UInt64(2)...21
-        for user in users { profiles.fold(event(user: user, amount: first, device: 100 + user)) }
+        for user in users { profiles.apply(event(user: user, amount: first, device: 100 + user)) }
         let later = users.map {
             event(user: $0, amount: second, device: device, atSeconds: days * Span.day + 9).from(ip: 9)
         }
@@ -48,19 +48,19 @@ struct StrangerTests {
 
     @Test mutating func `nor are customers whom one device charges the same on no usual day`() {
         let users = UInt64(2)...21
-        for user in users { profiles.fold(event(user: user, amount: 14_99, device: 100 + user)) }
+        for user in users { profiles.apply(event(user: user, amount: 14_99, device: 100 + user)) }
         let later = users.map { event(user: $0, amount: 14_99, device: 8, atSeconds: 42 * Span.day).from(ip: 9) }
         #expect(profiles[.isRenewal, of: later[0]] == 0, "it may be one thief")
         #expect(strangers(after: later) == 1)
     }
 
     @Test mutating func `a declined payment is not renewed`() {
-        profiles.fold(event(device: 7).declined)
+        profiles.apply(event(device: 7).declined)
         #expect(profiles[.isRenewal, of: event(atSeconds: 30 * Span.day).from(ip: 9)] == 0)
     }
 
     @Test mutating func `the merchant's server is no origin`() {
-        profiles.fold(event(device: 7))
+        profiles.apply(event(device: 7))
         let channel = PaymentChannel.merchantInitiated.rawValue
         let features = profiles.take(event(device: 8, channel: channel, atSeconds: 5).from(ip: 9))
         for feature in [Feature.networkStrangers, .deviceStrangers, .deviceIsNew, .merchantNewcomers] {

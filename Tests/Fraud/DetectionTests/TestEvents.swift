@@ -39,7 +39,7 @@ extension PaymentEvent {
 /// The profile of the user of all `events` after them.
 func profile(_ events: [PaymentEvent]) -> UserProfile {
     var profiles = Profiles()
-    for event in events { profiles.fold(event) }
+    for event in events { profiles.apply(event) }
     return events.first.flatMap { profiles[user: $0.userKey] } ?? UserProfile()
 }
 
@@ -48,23 +48,23 @@ func label(_ payment: PaymentEvent, _ verdict: Verdict, previous: Verdict? = nil
 }
 
 extension Profiles {
-    /// Observes and folds.
+    /// Observes the payment and applies it.
     @discardableResult
     mutating func take(_ event: PaymentEvent) -> FeatureVector {
         let observation = observe(event)
-        fold(event, observation.token)
+        apply(event, observation.token)
         return observation.features
     }
 
     /// An analyst's verdict on an alert that has shown what speaks against its customer.
     mutating func judge(_ payment: PaymentEvent, as verdict: Verdict?, previous: Verdict? = nil) {
         let ruling = Ruling.review.with(.clearable)
-        fold(
+        apply(
             LabelEvent(
                 payment: payment, verdict: verdict, previous: previous, labelledAtMicroseconds: 0, ruling: ruling))
     }
 
-    mutating func review(_ payment: PaymentEvent) { fold(payment, nil, Ruling.review.with(.clearable)) }
+    mutating func review(_ payment: PaymentEvent) { apply(payment, nil, Ruling.review.with(.clearable)) }
 
     subscript(feature: Feature, of event: PaymentEvent) -> Float { observe(event).features[feature] }
 

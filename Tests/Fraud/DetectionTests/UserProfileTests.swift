@@ -140,10 +140,10 @@ import Testing
         var profiles = Profiles()
         let fraud = event(atSeconds: 0)
         profiles.take(fraud)
-        profiles.fold(label(fraud, .fraud))
+        profiles.apply(label(fraud, .fraud))
         #expect(profiles.observe(event(atSeconds: 20 * day)).features[.userFrauds28d] == 1)
         #expect(profiles.observe(event(atSeconds: 29 * day)).features[.userFrauds28d] == 0)
-        profiles.fold(label(fraud, .legitimate, previous: .fraud))
+        profiles.apply(label(fraud, .legitimate, previous: .fraud))
         #expect(profiles.observe(event(atSeconds: 20 * day)).features[.userFrauds28d] == 0)
     }
 }

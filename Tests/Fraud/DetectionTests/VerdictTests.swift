@@ -7,8 +7,8 @@ struct VerdictTests {
     private var profiles = Profiles()
 
     private mutating func defraud(_ payment: PaymentEvent) {
-        profiles.fold(payment)
-        profiles.fold(label(payment, .fraud))
+        profiles.apply(payment)
+        profiles.apply(label(payment, .fraud))
     }
 
     @Test(arguments: [1, 0] as [UInt64])
@@ -43,22 +43,22 @@ struct VerdictTests {
         let order = event(device: 1, atSeconds: 10)
         profiles.review(order)
         profiles.judge(order, as: .legitimate)
-        for user in [4, 1, 3] as [UInt64] { profiles.fold(event(user: user, device: 1, atSeconds: 20)) }
+        for user in [4, 1, 3] as [UInt64] { profiles.apply(event(user: user, device: 1, atSeconds: 20)) }
         #expect(profiles[.deviceFrauds, of: event(device: 1, atSeconds: 30)] == 0)
         #expect(profiles[.deviceFrauds, of: event(user: 4, device: 1, atSeconds: 30)] == 1)
     }
 
     @Test mutating func `a verdict from before the report clears nobody`() {
         let order = event(device: 1).with(address: 5)
-        profiles.fold(order, nil, .review)
-        profiles.fold(LabelEvent(payment: order, verdict: .legitimate, labelledAtMicroseconds: 0, ruling: .review))
+        profiles.apply(order, nil, .review)
+        profiles.apply(LabelEvent(payment: order, verdict: .legitimate, labelledAtMicroseconds: 0, ruling: .review))
         defraud(event(user: 9, atSeconds: 10).with(address: 5))
         #expect(profiles[.addressFrauds, of: event(device: 1, atSeconds: 20).with(address: 5)] == 1)
     }
 
     @Test(arguments: [(Int64(8), Float(0)), (2, 1)])
     mutating func `the old owner of an e-mail address needs none`(days: Int64, frauds: Float) {
-        profiles.fold(event(device: 1).with(email: 5))
+        profiles.apply(event(device: 1).with(email: 5))
         defraud(event(user: 9, atSeconds: days * Span.day).with(email: 5))
         #expect(profiles[.emailFrauds, of: event(device: 1, atSeconds: 9 * Span.day).with(email: 5)] == frauds)
         #expect(profiles[.emailFrauds, of: event(device: 2, atSeconds: 9 * Span.day).with(email: 5)] == 1)
@@ -73,7 +73,7 @@ struct VerdictTests {
     mutating func `fraud counts against the account, unless it has been taken over`(
         earlier: Int64, deviceOfFraud: UInt64, merchant: UInt64, device: UInt64, counted: Float
     ) {
-        for day in 0..<earlier { profiles.fold(event(device: 1, atSeconds: day * Span.day)) }
+        for day in 0..<earlier { profiles.apply(event(device: 1, atSeconds: day * Span.day)) }
         defraud(event(device: deviceOfFraud, atSeconds: 10 * Span.day))
         let next = event(merchant: merchant, device: device, atSeconds: 200 * Span.day)
         #expect(profiles[.userOwnFrauds, of: next] == counted)

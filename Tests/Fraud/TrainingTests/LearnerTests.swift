@@ -98,7 +98,7 @@ extension Learner.Step {
             detector.stage(payment.event, profiles.observe(payment.event), history: TokenSequence())
             let terms = AlertTerms(.perThousand(30), at: payment.event.occurredAtMicroseconds)
             detector.assessStaged(&budget, terms) { judged.append((payment.isFraud, $0)) }
-            profiles.fold(payment.event)
+            profiles.apply(payment.event)
         }
         let highest = judged.suffix(3_000).sorted { $0.assessment.score > $1.assessment.score }.prefix(60)
         #expect(highest.count { $0.isFraud } >= 55)

@@ -29,7 +29,7 @@ struct NewCluster {
         detector.assessStaged(&budget, AlertTerms(.standard, at: event.occurredAtMicroseconds)) { assessment = $0 }
         let ruling = isBlocked ? .block : assessment!.ruling
         facts.append(PaymentFacts(assessment!.decision == .block ? sent : event, ruling))
-        profiles.fold(facts.last!.event, token, ruling)
+        profiles.apply(facts.last!.event, token, ruling)
         return assessment!
     }
 
@@ -44,7 +44,7 @@ struct NewCluster {
         func label(_ number: Int, _ verdict: Verdict?) {
             guard facts[number].verdict == nil else { return }
             facts[number].verdict = verdict
-            profiles.fold(
+            profiles.apply(
                 LabelEvent(
                     payment: facts[number].event, verdict: verdict, labelledAtMicroseconds: 0,
                     ruling: facts[number].ruling))

@@ -21,7 +21,7 @@ struct ShippedReasonsTests {
         for day in 0..<40 {
             let midnight = generator.options.startMicroseconds + Int64(day) * 86_400_000_000
             for payment in labels where payment.labelledAtMicroseconds! <= midnight {
-                profiles.fold(
+                profiles.apply(
                     LabelEvent(
                         payment: payment.event, verdict: payment.isFraud ? .fraud : .legitimate,
                         labelledAtMicroseconds: midnight))
@@ -32,7 +32,7 @@ struct ShippedReasonsTests {
                 let observation = profiles.observe(event)
                 let history = profiles[user: event.userKey]?.sequence ?? TokenSequence()
                 let assessment = detector.assess(event, observation, history: history)
-                profiles.fold(event, observation.token)
+                profiles.apply(event, observation.token)
                 if payment.labelledAtMicroseconds != nil { labels.append(payment) }
                 guard assessment.decision != .approve else { continue }
                 alerts += 1

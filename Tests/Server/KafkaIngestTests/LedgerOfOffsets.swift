@@ -147,7 +147,7 @@ final class LedgerOfOffsets: StreamSink {
         }
         state.offsets = offsets
         var duplicates = 0
-        for (record, place) in zip(batch.records, batch.places) {
+        for (record, place) in zip(batch.records, batch.recordOffsets) {
             guard state.known.insert(record.id).inserted else {
                 duplicates += 1
                 continue

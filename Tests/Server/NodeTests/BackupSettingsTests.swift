@@ -15,18 +15,18 @@ import Testing
         let settings = try #require(try NodeConfiguration(file: "node.yaml", yaml: yaml).backup)
         let logTime = midnight + 3 * 1_440 * minute
         var progress = BackupProgress()
-        progress.make(position(chain: 1, last: 2), timeMicroseconds: midnight)
+        progress.apply(position(chain: 1, last: 2), timeMicroseconds: midnight)
         for job in [BackupProgress.Job.full, .test] {
-            progress.make(.succeeded(job, chain: 1, index: 3), timeMicroseconds: logTime)
+            progress.apply(.succeeded(job, chain: 1, index: 3), timeMicroseconds: logTime)
             #expect(settings.isDue(job, progress, nowMicroseconds: midnight))
-            progress.make(
+            progress.apply(
                 .completed(job, chain: 1, index: 4, clockMicroseconds: midnight, lacksWitness: job == .full),
                 timeMicroseconds: logTime)
             #expect(!settings.isDue(job, progress, nowMicroseconds: midnight + minute))
             #expect(settings.isDue(job, progress, nowMicroseconds: midnight + 1_440 * minute))
         }
         #expect(progress.unconfirmedSinceMicroseconds == midnight)
-        progress.make(
+        progress.apply(
             .completed(.full, chain: 1, index: 5, clockMicroseconds: midnight, lacksWitness: false), timeMicroseconds: 0
         )
         #expect(progress.unconfirmedSinceMicroseconds == nil)
@@ -38,7 +38,7 @@ import Testing
         var progress = BackupProgress()
         func due(after note: BackupNote? = nil, at minutes: Int64) -> [BackupProgress.Job] {
             let now = midnight + minutes * minute
-            if let note { progress.make(note, timeMicroseconds: now) }
+            if let note { progress.apply(note, timeMicroseconds: now) }
             return [.full, .test].filter { settings.isDue($0, progress, nowMicroseconds: now) }
         }
         #expect(due(at: 0) == [])

@@ -24,7 +24,8 @@ import Testing
         ]
     }
 
-    @Test func `refuses a token that is revoked in its log before it has folded that, until it is lifted`() async throws
+    @Test func `refuses a token that is revoked in its log before it has applied that, until it is lifted`()
+        async throws
     {
         let node = try SoloNode(
             log: log + [entry(3, .change(timeMicroseconds: 1, author: "ada", AccessChange.lift(target)))])

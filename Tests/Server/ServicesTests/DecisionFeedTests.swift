@@ -22,7 +22,7 @@ import Testing
                 subject: "shop", idempotencyKey: nil, transactions: payments, wantsDecisions: false,
                 deadlineMilliseconds: 20_000))
         try await node.settle()
-        try await node.coordinator.folded(.linearizable, deadline: node.coordinator.requestDeadline)
+        try await node.coordinator.waitForState(.linearizable, deadline: node.coordinator.requestDeadline)
     }
 
     private func texts(_ name: String, in page: DecisionFeed.Page) throws -> [String?] {

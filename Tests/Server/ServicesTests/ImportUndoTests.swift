@@ -116,7 +116,7 @@ import Testing
         try await importWrongly()
         try await shop.beginUndo("wrong")
         try await shop.deleteRows()
-        let before = try await shop.coordinator.sequencer.committedFold().state
+        let before = try await shop.coordinator.sequencer.committedState().state
         _ = try await shop.coordinator.privacy.erase("user-1", author: "ada") { [] }
         let late = RebuildStep(
             [], comparedWith: before, ending: before.profiles, budgets: before.budgets, hasPayments: true)
@@ -199,7 +199,7 @@ import Testing
         try await shop.pay([shop.payment(0, amount: 9, #""channel":"transfer","merchant_id":"seller","#)])
         let payee = shop.node.blindIndex.index("seller", in: .user)
         func hasAccount() async throws -> Bool {
-            try await shop.coordinator.sequencer.committedFold().state.profiles[account: payee] != nil
+            try await shop.coordinator.sequencer.committedState().state.profiles[account: payee] != nil
         }
         try #require(try await hasAccount())
         _ = try await shop.coordinator.privacy.erase("seller", author: "ada") { [] }

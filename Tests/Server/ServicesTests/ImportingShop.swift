@@ -120,7 +120,7 @@ final class ImportingShop: Sendable {
 
     /// The bytes of all profiles and counters, without the index of ids.
     func profiles() async throws -> [[UInt8]] {
-        let state = try await coordinator.sequencer.committedFold().state
+        let state = try await coordinator.sequencer.committedState().state
         var all = [SharedProfiles(of: state.profiles).encoded]
         for shard in 0..<RecordKey.shardCount {
             try state.records[shard: shard].scan { key, bytes in

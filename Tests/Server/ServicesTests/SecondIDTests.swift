@@ -143,7 +143,7 @@ import Testing
             let group = ProposedGroup(
                 stream: StreamOrigin(range: range, offsets: offsets, deadLetters: []),
                 records: offsets.map { records[Int($0)] }, mayBeKnown: false)
-            if case .taken(let receipt, _) = try await node.submit(group) { letters += receipt.deadLetters }
+            if case .committed(let receipt, _) = try await node.submit(group) { letters += receipt.deadLetters }
         }
         #expect(letters == 1)
         try await expectComplete()

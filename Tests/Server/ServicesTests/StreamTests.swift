@@ -43,14 +43,14 @@ import Testing
             offset: 6, reason: "malformed", detail: "no JSON",
             content: DeadLetterContent(key: nil, value: Array("{".utf8)).seal(at: 6, of: Self.partition, node.sealer))
         let first = stretch([(5, transaction(1)), (7, transaction(2))], deadLetters: [poison], at: 5...7, node)
-        guard case .taken(let receipt, _) = try await node.submit(first) else {
+        guard case .committed(let receipt, _) = try await node.submit(first) else {
             Issue.record("refused")
             return
         }
         #expect(receipt == StreamReceipt(nextOffset: 8, accepted: 2, duplicates: 0, deadLetters: 1))
         #expect(try await node.submit(first) == .refused(.offsetConflict(next: 8)))
         let second = stretch([(8, transaction(2)), (9, transaction(1, amount: 9_99))], at: 8...9, node)
-        guard case .taken(let receipt, _) = try await node.submit(second) else {
+        guard case .committed(let receipt, _) = try await node.submit(second) else {
             Issue.record("refused")
             return
         }
@@ -85,7 +85,7 @@ import Testing
         }
         try await eventually("the answers") { outcomes.withLock { $0.count } == 200 }
         for number in 0..<200 {
-            guard case .success(.taken(let receipt, _)) = outcomes.withLock({ $0[number] }) else {
+            guard case .success(.committed(let receipt, _)) = outcomes.withLock({ $0[number] }) else {
                 Issue.record("\(number): \(String(describing: outcomes.withLock { $0[number] }))")
                 return
             }
@@ -108,7 +108,7 @@ import Testing
         let forgotten = try await node.coordinator.kafka.changeStream(
             StreamChange(partition: Self.partition, position: nil), author: "ada")
         #expect(forgotten.previous?.nextOffset == 50)
-        guard case .taken = try await node.submit(next) else { Issue.record("refused"); return }
+        guard case .committed = try await node.submit(next) else { Issue.record("refused"); return }
         try await node.settle()
         #expect(try await node.store.streamOffsets().map(\.position.nextOffset) == [7])
     }

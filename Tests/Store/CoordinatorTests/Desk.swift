@@ -71,7 +71,7 @@ final class Desk: Consensus, LedgerDatabase {
         limits.bytesPerCheckpoint = bytesPerCheckpoint
         let sequencer = Sequencer(
             consensus: self, database: self, sealer: sealer, blindIndex: blindIndex, checkpoints: checkpoints,
-            fold: CommittedFold(
+            initial: CommittedState(
                 state: LedgerState(configuration: configuration, version: .latest), term: .zero, membership: .none),
             limits: limits, logger: Logger(label: "test"),
             onFailure: { error in self.content.withLock { $0.failure = "\(error)" } })

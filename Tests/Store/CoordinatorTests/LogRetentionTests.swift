@@ -55,7 +55,7 @@ import Testing
         var schedule = CheckpointSchedule(last: .zero, bytesBetween: 10)
         var written = 0
         let counts = (1...7).map { index in
-            schedule.noteFolded(bytes: 10)
+            schedule.addApplied(bytes: 10)
             let newestBytes = written == 0 ? 0 : 30
             if schedule.isDue(at: LogIndex(UInt64(index)), newestBytes: newestBytes, isUrgent: false) { written += 1 }
             return written

@@ -33,7 +33,7 @@ import Testing
 
     /// Returns when the sequencer has handled all earlier inputs.
     private func pass(_ sequencer: Sequencer) async {
-        _ = try? await sequencer.committedFold()
+        _ = try? await sequencer.committedState()
     }
 
     @Test func `what was not committed is taken again by the next leader, and nothing twice`() async throws {

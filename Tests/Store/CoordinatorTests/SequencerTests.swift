@@ -104,7 +104,7 @@ import struct Security.SealingKey
         try await desk.wait { $0.log.count == 3 }
         sequencer.committed(through: LogIndex(3))
         #expect(isAccepted(try await answers.wait(for: 2)))
-        #expect(try await sequencer.committedFold().state.transactionCount == 1)
+        #expect(try await sequencer.committedState().state.transactionCount == 1)
     }
 
     @Test func `what was sealed before a new key counts goes into the log under that key`() async throws {
@@ -249,13 +249,13 @@ import struct Security.SealingKey
         sequencer.stop()
     }
 
-    @Test func `a membership belongs to the fold from its entry on`() async throws {
+    @Test func `a membership belongs to the state from its entry on`() async throws {
         let sequencer = desk.sequencer(bytesPerCheckpoint: 1)
         let first = Membership(voters: [NodeID(1)], contacts: [NodeID(1): [7]])
         let second = Membership(voters: [NodeID(1)], learners: [NodeID(2)], contacts: [NodeID(1): [7], NodeID(2): []])
         for membership in [first, second] {
             sequencer.committed(through: desk.append(.membership, membership.encode(), term: Term(3)))
-            let snapshot = try await sequencer.committedFold()
+            let snapshot = try await sequencer.committedState()
             #expect(snapshot.membership == membership && snapshot.index == desk.lastIndex && snapshot.term == Term(3))
         }
         #expect(try await desk.checkpoints.newest()?.membership == first)
@@ -266,7 +266,7 @@ import struct Security.SealingKey
 
     /// Returns the log of a leader that stored five transactions, whose third entry is a membership, and its state at
     /// entry 4.
-    private func logOfLeader() async throws -> (log: [LogEntry], snapshot: CommittedFold) {
+    private func logOfLeader() async throws -> (log: [LogEntry], snapshot: CommittedState) {
         let leader = Desk()
         let sequencer = leader.sequencer()
         let membership = Membership(voters: [NodeID(1)], contacts: [NodeID(1): []])
@@ -287,7 +287,7 @@ import struct Security.SealingKey
         follower.content.withLock { $0.log = log }
         let following = follower.sequencer()
         following.committed(through: LogIndex(4))
-        let snapshot = try await following.committedFold()
+        let snapshot = try await following.committedState()
         following.stop()
         return (log, snapshot)
     }
@@ -317,7 +317,7 @@ import struct Security.SealingKey
                     }
                 }
                 try await sequencer.install(snapshot)
-                #expect(sequencer.foldedIndex == LogIndex(4))
+                #expect(sequencer.stateIndex == LogIndex(4))
                 // A snapshot that is not newer than the state changes nothing.
                 try await sequencer.install(snapshot)
             }
@@ -325,7 +325,7 @@ import struct Security.SealingKey
             digests.append(try await digest(at: 8, sequencer))
             // An older snapshot changes nothing either. When the call returns, the checkpoint has been requested.
             try await sequencer.install(snapshot)
-            #expect(sequencer.foldedIndex == LogIndex(8))
+            #expect(sequencer.stateIndex == LogIndex(8))
             let checkpoint = try #require(try await desk.checkpoints.newest())
             #expect(checkpoint.membership == snapshot.membership && checkpoint.index == LogIndex(8))
             sequencer.stop()

@@ -13,7 +13,7 @@ import Testing
 final class HeldWriter: Checkpoints {
     let isDiskFull = Mutex(false)
     let hasOtherWork = Mutex(false)
-    let checkpoints = Mutex<[CommittedFold]>([])
+    let checkpoints = Mutex<[CommittedState]>([])
     private let waiting = Mutex<RecordWrite?>(nil)
 
     var isIdle: Bool { waiting.withLock { $0 == nil } && !hasOtherWork.withLock { $0 } }
@@ -24,7 +24,7 @@ final class HeldWriter: Checkpoints {
         waiting.withLock { $0 = records }
     }
 
-    func write(_ committed: CommittedFold) {
+    func write(_ committed: CommittedState) {
         checkpoints.withLock { $0.append(committed) }
         if let records = committed.state.records.pendingWrite { write(records) }
     }
@@ -48,11 +48,11 @@ struct SteppedNode {
         }
         sequencer = Sequencer(
             consensus: desk, database: desk, sealer: desk.sealer, blindIndex: desk.blindIndex, checkpoints: writer,
-            fold: CommittedFold(state: LedgerState(in: storage), term: .zero, membership: .none),
+            initial: CommittedState(state: LedgerState(in: storage), term: .zero, membership: .none),
             limits: limits, clock: clock, logger: Logger(label: "test"), onFailure: { Issue.record($0) })
     }
 
-    var state: LedgerState { sequencer.committedFold.state }
+    var state: LedgerState { sequencer.committedState.state }
 
     func lead(term: UInt64) {
         sequencer.committed(through: desk.append(noop: Term(term)))

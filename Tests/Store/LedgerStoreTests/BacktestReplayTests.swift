@@ -42,8 +42,8 @@ import Testing
         let judge = Judge(trial: trial)
         var decisions: [Decision] = []
         try reader.read { item in
-            try repeated.take(item, of: reader) { moment, _ in moment.transaction.ruling }
-            try tried.take(item, of: reader) { moment, replay in
+            try repeated.apply(item, of: reader) { moment, _ in moment.transaction.ruling }
+            try tried.apply(item, of: reader) { moment, replay in
                 judge.adopt(replay.registry)
                 judge.stage(moment.event, moment.observation, history: moment.history)
                 let ruling = judge.judgeStaged()[0].assessment.ruling

@@ -91,7 +91,7 @@ final class CaseScene {
     func expire(before minute: Int, _ store: LedgerStore) async throws {
         let policy = RetentionPolicy(days: 1, fraudDays: 1, legitimateDays: 1)!
         let now = TestCommands.start + Int64(minute + 1_440) * 60_000_000
-        var place = Expiry.Place.start
+        var place = Expiry.Position.start
         while true {
             try await store.applyAll(log)
             let query = ExpiryQuery(policy, heldUsers: [], at: now, after: place)

@@ -36,10 +36,10 @@ final class ConvertedShop {
     func key(_ user: String) -> UInt64 { sealer.blindIndex.index(user, in: .user) }
     func settle() async throws { try await store.applyAll(log) }
 
-    private func commit<Outcome>(_ taken: Taken<Outcome>) throws -> Outcome {
-        guard let command = taken.command else { return taken.outcome }
+    private func commit<Outcome>(_ update: StateUpdate<Outcome>) throws -> Outcome {
+        guard let command = update.command else { return update.outcome }
         state.confirm(at: log.append(command))
-        return taken.outcome
+        return update.outcome
     }
 
     @discardableResult

@@ -71,7 +71,7 @@ import struct Security.BlindIndex
         defer { store.close() }
         let policy = try #require(RetentionPolicy(days: 10, fraudDays: 10, legitimateDays: 10))
         let (now, held) = (TestCommands.start + hours * Self.hour, [key("u7")])
-        var place = Expiry.Place.start
+        var place = Expiry.Position.start
         while true {
             try await store.applyAll(log)
             let scan = try await store.scanExpiry(

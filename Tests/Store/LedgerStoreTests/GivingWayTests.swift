@@ -30,7 +30,7 @@ import Testing
         let items = try history()
         #expect(takeRests() == 0 && items.count == 20_000)
 
-        for _ in 0..<10 { share.noteDecisions() }
+        for _ in 0..<10 { share.countDecisions() }
         #expect(try await fullDigest() == digest)
         #expect(takeRests() >= 3)
         #expect(try history() == items)

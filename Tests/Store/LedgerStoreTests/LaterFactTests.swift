@@ -68,7 +68,7 @@ import Testing
                 #expect(event.before.event.outcome == facts.outcome && event.before.verdict == facts.verdict)
                 facts.outcome = event.after.event.outcome
             }
-            try replay.take(item, of: reader) { moment, _ in
+            try replay.apply(item, of: reader) { moment, _ in
                 #expect(moment.event.outcome == nil && moment.transaction.ruling.decision == .review)
                 return moment.transaction.ruling
             }

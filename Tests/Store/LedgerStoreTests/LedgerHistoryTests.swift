@@ -120,7 +120,7 @@ import Testing
         var indexes: [LogIndex] = []
         try reader.read { item in
             indexes.append(item.logIndex)
-            try replay.take(item, of: reader) { moment, replay in
+            try replay.apply(item, of: reader) { moment, replay in
                 judge.adopt(replay.registry)
                 judge.stage(moment.event, moment.observation, history: moment.history)
                 let time = moment.transaction.acceptedAtMicroseconds

@@ -155,7 +155,7 @@ import struct Security.SHA256Digest
         let isFlowing = Monitor(true)
         defer { isFlowing.update { $0 = false } }
         _ = DedicatedThread(name: "decisions") {
-            while isFlowing.wait(timeoutMilliseconds: 10, until: { $0 ? nil : true }) == nil { share.noteDecisions() }
+            while isFlowing.wait(timeoutMilliseconds: 10, until: { $0 ? nil : true }) == nil { share.countDecisions() }
         }
         var store = try await openPlainStore(database, log) { $0.backgroundShare = share }
         try await store.applyAll(log)

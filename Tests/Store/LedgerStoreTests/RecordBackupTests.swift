@@ -105,7 +105,7 @@ extension BackedUpCluster {
         let base = try #require(try cluster.files("pieces").first { try TestSnapshots.bytes(of: $0).count > 900_000 })
         try cluster.set(0..<1, to: nil)
         switch cause {
-        case .erasure: cluster.history.changeRecords { $0.noteErasure(of: RecordKey(.key, 0)) }
+        case .erasure: cluster.history.changeRecords { $0.recordErasure(of: RecordKey(.key, 0)) }
         case .age: cluster.clock += 30 * 86_400
         case .lostPiece: try FileSystem.remove(base)
         case .recovery:

@@ -69,7 +69,7 @@ import class Security.Sealer
         own = try copy(state, onto: own.state.records)
         #expect(own.sent == 208)
 
-        state.records.noteErasure(of: key(8))
+        state.records.recordErasure(of: key(8))
         try set([8, 400, 896], to: [], in: &state)
         own = try copy(state, onto: own.state.records)
         #expect(own.sent == 109)

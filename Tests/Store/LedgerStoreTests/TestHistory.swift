@@ -49,12 +49,12 @@ final class TestHistory {
             ProposedGroup(
                 records: (first..<min(first + 3, numbers.upperBound)).map { record($0) }, mayBeKnown: false)
         }
-        let taken = try state.propose(
+        let update = try state.propose(
             groups, nowMicroseconds: TestCommands.start + afterSeconds * 1_000_000, sealer: sealer, judge: judge)
-        if case .transactions(_, let news, _) = taken.command {
+        if case .transactions(_, let news, _) = update.command {
             judged += news.flatMap(\.records).map { ($0.id, $0.decision, $0.score) }
         }
-        append(taken.command)
+        append(update.command)
     }
 
     /// Takes these payments and reports into one entry, as a stream's first stretch.
@@ -95,21 +95,21 @@ final class TestHistory {
             ProposedLabel(
                 id: TestCommands.id($0), verdict: verdict, source: source, labelledAtMicroseconds: TestCommands.start)
         }
-        let taken = try state.proposeLabels(labels, known: known, nowMicroseconds: 0, sealer: sealer)
-        append(taken.command)
-        return taken.outcome
+        let update = try state.proposeLabels(labels, known: known, nowMicroseconds: 0, sealer: sealer)
+        append(update.command)
+        return update.outcome
     }
 
     func report(_ reports: [OutcomeReport], known: KnownPayments) throws -> [ReportResult] {
-        let taken = try state.proposeOutcomes(reports, known: known, nowMicroseconds: 0, sealer: sealer)
-        append(taken.command)
-        return taken.outcome
+        let update = try state.proposeOutcomes(reports, known: known, nowMicroseconds: 0, sealer: sealer)
+        append(update.command)
+        return update.outcome
     }
 
     func change(_ change: RegistryChange) -> RegistryOutcome {
-        let taken = state.propose(change, author: "ada", nowMicroseconds: 0)
-        append(taken.command)
-        return taken.outcome
+        let update = state.propose(change, author: "ada", nowMicroseconds: 0)
+        append(update.command)
+        return update.outcome
     }
 
     func make(_ change: some Change) throws {

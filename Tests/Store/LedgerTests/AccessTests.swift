@@ -6,7 +6,7 @@ import Raft
 import Security
 import Testing
 
-/// A leader, and a follower that folds what the leader commits. After each step both have the same bytes, these bytes
+/// A leader, and a follower that applies what the leader commits. After each step both have the same bytes, these bytes
 /// can be read again, and the step can be undone.
 private struct Pair {
     private static let configuration = LedgerConfiguration(
@@ -25,10 +25,10 @@ private struct Pair {
         if fourEyes { try take(.requireApprovals) }
     }
 
-    mutating func commit<Outcome>(_ take: (inout LedgerState) -> Taken<Outcome>?) throws -> Outcome? {
+    mutating func commit<Outcome>(_ take: (inout LedgerState) -> StateUpdate<Outcome>?) throws -> Outcome? {
         let before = leader.encode()
-        let taken = take(&leader)
-        if let command = taken?.command, let undo = taken?.undo {
+        let update = take(&leader)
+        if let command = update?.command, let undo = update?.undo {
             var undone = leader
             undone.undo(undo)
             #expect(undone.encode() == before)
@@ -39,7 +39,7 @@ private struct Pair {
         }
         follower = try LedgerState(decoding: follower.encode(), configuration: Self.configuration)
         #expect(follower.encode() == leader.encode())
-        return taken?.outcome
+        return update?.outcome
     }
 
     @discardableResult

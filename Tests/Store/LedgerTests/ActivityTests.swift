@@ -59,8 +59,8 @@ import Testing
                     let amount = ["5", "9000", "90000"][random.below(3)]
                     return ledger.record(number, ledger.transaction(user: "u\(number % 9)", amount: amount, time: now))
                 }
-                let taken = try ledger.take([ledger.group(records)], &leader, now: now)
-                pending.append((try #require(taken.command), try #require(taken.undo)))
+                let update = try ledger.propose([ledger.group(records)], &leader, now: now)
+                pending.append((try #require(update.command), try #require(update.undo)))
             case 4, 5:
                 for (command, _) in pending {
                     leader.confirm(at: leader.applied.next)
@@ -90,7 +90,7 @@ import Testing
     @Test("Counting begins when the upgrade is finished, and not a second time")
     func beginning() throws {
         var state = LedgerState(configuration: configuration, version: .initial)
-        _ = try ledger.take([ledger.group(ids: [1])], &state)
+        _ = try ledger.propose([ledger.group(ids: [1])], &state)
         state.confirm(at: LogIndex(1))
         #expect(state.activity == nil)
         let lost = state.propose(VersionChange(to: .latest), author: "ada", nowMicroseconds: newYear)

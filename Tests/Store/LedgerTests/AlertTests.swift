@@ -15,18 +15,19 @@ import Testing
     init() throws {
         let group = ledger.group(
             [1, 2, 3].map { ledger.record($0, ledger.transaction(amount: $0 == 1 ? "5" : "20000")) })
-        let taken = try ledger.take([group], &state)
+        let update = try ledger.propose([group], &state)
         state.confirm(at: LogIndex(1))
-        database.apply(taken.command!, at: LogIndex(1))
+        database.apply(update.command!, at: LogIndex(1))
     }
 
     private mutating func review(_ reviews: ProposedReview...) throws -> [ReviewOutcome] {
         let known = database.payments(reviews.map(\.id))
         #expect(state.isCovered(by: known, payments: reviews.map(\.id)))
-        let taken = try state.proposeReviews(reviews, known: known, nowMicroseconds: newYear + 1, sealer: ledger.sealer)
-        #expect((taken.command == nil) == (taken.undo == nil))
-        if let command = taken.command { #expect(try Command.decode(command.encode()) == command) }
-        return taken.outcome
+        let update = try state.proposeReviews(
+            reviews, known: known, nowMicroseconds: newYear + 1, sealer: ledger.sealer)
+        #expect((update.command == nil) == (update.undo == nil))
+        if let command = update.command { #expect(try Command.decode(command.encode()) == command) }
+        return update.outcome
     }
 
     private func standing(_ state: AlertState, _ assignee: String?, _ revision: UInt32, _ number: UInt128)
@@ -61,9 +62,9 @@ import Testing
         _ = try review(ledger.review(1, of: 2, .assign(to: "bob"), expecting: 0))
         let known = database.payments([TransactionID(rawValue: 2)])
         let late = ledger.review(2, of: 2, .assign(to: "eve"), expecting: 0)
-        let taken = try state.proposeReviews([late], known: known, nowMicroseconds: 0, sealer: ledger.sealer)
-        #expect(taken.outcome == [.conflict(standing(.assigned, "bob", 1, 1))])
-        #expect(taken.command == nil && taken.undo == nil)
+        let update = try state.proposeReviews([late], known: known, nowMicroseconds: 0, sealer: ledger.sealer)
+        #expect(update.outcome == [.conflict(standing(.assigned, "bob", 1, 1))])
+        #expect(update.command == nil && update.undo == nil)
         // The same review again, as a node sends it that has not heard the answer.
         #expect(
             try review(ledger.review(1, of: 2, .assign(to: "bob"), expecting: 0))
@@ -75,7 +76,7 @@ import Testing
         #expect(try review(ledger.review(1, of: 77, .confirm)) == [.unknownAlert])
     }
 
-    @Test mutating func aVerdictIsALabelToTheFold() throws {
+    @Test mutating func aVerdictIsALabelToTheState() throws {
         var labelled = state
         let label = ProposedLabel(
             id: TransactionID(rawValue: 2), verdict: .fraud, source: "review:ada",
@@ -86,9 +87,9 @@ import Testing
         let merchant = try ledger.event(of: ledger.record(2, ledger.transaction())).merchantKey
         #expect(state.profiles[merchant: merchant] == labelled.profiles[merchant: merchant])
         // And to labels that come after it.
-        let taken = try state.proposeLabels(
+        let update = try state.proposeLabels(
             [label], known: database.payments([label.id]), nowMicroseconds: 0, sealer: ledger.sealer)
-        #expect(taken.outcome == [.unchanged])
+        #expect(update.outcome == [.unchanged])
     }
 
     @Test mutating func aLabelClosesAnAlertThatNobodyHasDecided() throws {
@@ -103,9 +104,10 @@ import Testing
         // The newest label counts. Payment 1 has no alert, and that of payment 3 is decided.
         #expect(closing.map(\.id.rawValue) == [2])
         #expect(closing.map(\.action) == [.dismiss] && closing.map(\.author) == ["label:test"])
-        let taken = try state.proposeReviews(closing, known: known, nowMicroseconds: newYear + 1, sealer: ledger.sealer)
+        let update = try state.proposeReviews(
+            closing, known: known, nowMicroseconds: newYear + 1, sealer: ledger.sealer)
         let number = UInt128(labels[1].number)
-        #expect(taken.outcome == [.reviewed(standing(.dismissed, nil, 1, number), label: .unchanged)])
+        #expect(update.outcome == [.reviewed(standing(.dismissed, nil, 1, number), label: .unchanged)])
         #expect(state.reviewsThatClose(alertsOf: labels, outcomes, known: known).isEmpty)
         // An alert that is open again stays open when the same label comes again.
         _ = try review(ledger.review(3, of: 2, .assign(to: "bob")))
@@ -117,24 +119,24 @@ import Testing
         let before = state.encode()
         let reviews = [ledger.review(1, of: 2, .confirm), ledger.review(2, of: 3, .assign(to: "bob"))]
         let known = database.payments(reviews.map(\.id))
-        let taken = try state.proposeReviews(reviews, known: known, nowMicroseconds: newYear, sealer: ledger.sealer)
-        state.undo(taken.undo!)
+        let update = try state.proposeReviews(reviews, known: known, nowMicroseconds: newYear, sealer: ledger.sealer)
+        state.undo(update.undo!)
         #expect(state.encode() == before)
         #expect(
             try review(ledger.review(1, of: 2, .note, note: "x"))
                 == [.reviewed(standing(.open, nil, 1, 1), label: nil)])
     }
 
-    @Test mutating func aFollowerFoldsReviewsToTheSameBytes() throws {
+    @Test mutating func aFollowerAppliesReviewsToTheSameBytes() throws {
         var follower = try LedgerState(decoding: state.encode(), configuration: state.configuration)
         let reviews = [
             ledger.review(1, of: 2, .confirm, note: "it was"), ledger.review(2, of: 3, .dismiss),
             ledger.review(3, of: 2, .assign(to: "bob")),
         ]
         let known = database.payments(reviews.map(\.id))
-        let taken = try state.proposeReviews(reviews, known: known, nowMicroseconds: newYear, sealer: ledger.sealer)
+        let update = try state.proposeReviews(reviews, known: known, nowMicroseconds: newYear, sealer: ledger.sealer)
         state.confirm(at: LogIndex(2))
-        try follower.apply(try Command.decode(taken.command!.encode()), at: LogIndex(2), sealer: ledger.sealer)
+        try follower.apply(try Command.decode(update.command!.encode()), at: LogIndex(2), sealer: ledger.sealer)
         #expect(follower.encode() == state.encode())
         let restored = try LedgerState(decoding: follower.encode(), configuration: state.configuration)
         #expect(restored.encode() == state.encode())
@@ -144,16 +146,16 @@ import Testing
         var small = LedgerState(configuration: LedgerConfiguration(labels: 2))
         var database = TestDatabase()
         let group = ledger.group((1...4).map { ledger.record($0, ledger.transaction(amount: "20000")) })
-        database.apply(try ledger.take([group], &small).command!, at: LogIndex(1))
+        database.apply(try ledger.propose([group], &small).command!, at: LogIndex(1))
         small.confirm(at: LogIndex(1))
         let stale = database
         for number in 1...3 {
             let review = ledger.review(UInt128(number), of: number, .assign(to: "bob"))
             let known = database.payments([review.id])
             #expect(small.isCovered(by: known, payments: [review.id]))
-            let taken = try small.proposeReviews([review], known: known, nowMicroseconds: 0, sealer: ledger.sealer)
+            let update = try small.proposeReviews([review], known: known, nowMicroseconds: 0, sealer: ledger.sealer)
             small.confirm(at: LogIndex(UInt64(number) + 1))
-            database.apply(taken.command!, at: LogIndex(UInt64(number) + 1))
+            database.apply(update.command!, at: LogIndex(UInt64(number) + 1))
         }
         // Where alert 1 stands has been forgotten: only a database that has it can tell.
         let review = ledger.review(9, of: 1, .note, note: "x")
@@ -175,9 +177,9 @@ import Testing
             var ledgerState = state
             let review = ProposedReview(
                 number: 1, id: TransactionID(rawValue: 2), author: author, action: .confirm, expecting: nil, note: nil)
-            let taken = try ledgerState.proposeReviews(
+            let update = try ledgerState.proposeReviews(
                 [review], known: database.payments([review.id]), nowMicroseconds: newYear, sealer: ledger.sealer)
-            guard case .reviews(_, let reviews) = taken.command else { Issue.record("no command"); return }
+            guard case .reviews(_, let reviews) = update.command else { Issue.record("no command"); return }
             #expect(reviews[0].label?.source == source && reviews[0].author == author)
         }
     }

@@ -60,9 +60,9 @@ import Testing
         var group = ProposedGroup(
             stream: StreamOrigin(range: range, offsets: [0, 2, 3], deadLetters: []), records: records, mayBeKnown: true)
         group.reports = [ProposedReport(.label(fraud), after: 1, references: [], source: .init(origin: 0, offset: 1))]
-        let taken = try business.ledger.take([group], &business.leader, now: business.now)
-        _ = try business.commit(taken)
-        guard case .transactions(_, let groups, _)? = taken.command else {
+        let update = try business.ledger.propose([group], &business.leader, now: business.now)
+        _ = try business.commit(update)
+        guard case .transactions(_, let groups, _)? = update.command else {
             Issue.record("the payments have no entry")
             return
         }

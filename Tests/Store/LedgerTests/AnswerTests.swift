@@ -12,10 +12,10 @@ import Testing
 
     init() throws { try commit(leader.propose(VersionChange(to: .latest), author: "", nowMicroseconds: newYear), nil) }
 
-    private mutating func commit<Outcome>(_ taken: Taken<Outcome>, _ answer: Answer?) throws {
+    private mutating func commit<Outcome>(_ update: StateUpdate<Outcome>, _ answer: Answer?) throws {
         leader.confirm(at: leader.applied.next)
         try follower.apply(
-            .command, try #require(taken.command).encode(with: answer.map { [$0] } ?? []), at: leader.applied,
+            .command, try #require(update.command).encode(with: answer.map { [$0] } ?? []), at: leader.applied,
             sealer: sealer)
     }
 
@@ -25,17 +25,17 @@ import Testing
     {
         let request = RequestNumber(number, fingerprint: isKey ? 7 : nil)
         let answer = Answer(to: request, outcome: [UInt8](repeating: 1, count: bytes))
-        try commit(leader.propose(answer, with: Taken(()), nowMicroseconds: time), answer)
+        try commit(leader.propose(answer, with: StateUpdate(()), nowMicroseconds: time), answer)
         return request
     }
 
     @Test mutating func `come with the change, and name its entry on every node and after a restart`() throws {
         let answer = Answer(to: RequestNumber(1, memo: [2]), outcome: [3])
         let change = leader.propose(AccessChange.requireApprovals, author: "ada", nowMicroseconds: newYear)
-        let taken = leader.propose(answer, with: change, nowMicroseconds: newYear)
-        #expect(taken.command == change.command && leader.pendingCount == 1)
+        let update = leader.propose(answer, with: change, nowMicroseconds: newYear)
+        #expect(update.command == change.command && leader.pendingCount == 1)
         #expect(leader.firstAnswer(to: answer.request, nowMicroseconds: newYear)?.index == nil)
-        try commit(taken, answer)
+        try commit(update, answer)
         for state in [
             leader, follower, try LedgerState(decoding: leader.encode(), configuration: leader.configuration),
         ] {
@@ -58,10 +58,10 @@ import Testing
         let (own, first) = (try keep(1, isKey: false), try keep(2, bytes: 9 << 20))
         let before = leader.encode()
         let large = Answer(to: RequestNumber(3, fingerprint: 7), outcome: [UInt8](repeating: 1, count: 9 << 20))
-        let taken = leader.propose(large, with: Taken(()), nowMicroseconds: newYear + 1)
+        let update = leader.propose(large, with: StateUpdate(()), nowMicroseconds: newYear + 1)
         #expect(leader.firstAnswer(to: first, nowMicroseconds: newYear) == nil && leader.droppedAnswers == 1)
         #expect(leader.firstAnswer(to: own, nowMicroseconds: newYear) != nil)
-        leader.undo(try #require(taken.undo))
+        leader.undo(try #require(update.undo))
         let isAsBefore = leader.encode() == before
         #expect(isAsBefore)
     }

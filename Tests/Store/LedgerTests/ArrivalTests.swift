@@ -63,7 +63,7 @@ private let hour: Int64 = 3_600_000_000
     /// Takes payments of these ids, each by its own user at one merchant, and labels them as fraud.
     private func fraud(_ ids: [Int], at time: Int64, _ state: inout LedgerState, _ log: inout [Command]) throws {
         var database = TestDatabase()
-        try database.commit(try ledger.take([pay(ids, at: time)], &state, now: time).command, &state, &log)
+        try database.commit(try ledger.propose([pay(ids, at: time)], &state, now: time).command, &state, &log)
         let labels = ids.map { ledger.label($0, time: time) }
         let labelled = try state.proposeLabels(
             labels, known: database.payments(labels.map(\.id)), nowMicroseconds: time, sealer: ledger.sealer)
@@ -76,8 +76,8 @@ private let hour: Int64 = 3_600_000_000
 
     private func reasons(_ id: Int, at time: Int64, _ state: LedgerState) throws -> String {
         var state = state
-        let taken = try ledger.take([pay([id], at: time)], &state, now: time)
-        guard case .accepted(let records) = taken.outcome.first, case .accepted(let decision) = records.first else {
+        let update = try ledger.propose([pay([id], at: time)], &state, now: time)
+        guard case .accepted(let records) = update.outcome.first, case .accepted(let decision) = records.first else {
             return ""
         }
         return String(decoding: decision.reasons, as: UTF8.self)
@@ -87,7 +87,7 @@ private let hour: Int64 = 3_600_000_000
     func aTimeToComeHidesNothingFromOthers(lead: Int64) throws {
         var state = state(.latest)
         var log: [Command] = []
-        let ahead = try ledger.take([pay([1], at: newYear + lead)], &state, now: newYear)
+        let ahead = try ledger.propose([pay([1], at: newYear + lead)], &state, now: newYear)
         log.append(try #require(ahead.command))
         state.confirm(at: state.applied.next)
         try fraud([2, 3, 4, 5], at: newYear + 1, &state, &log)

@@ -14,15 +14,15 @@ import Testing
     }
 
     @Test func aBodyIsFoundOnlyWithItsID() {
-        #expect(bodies.place(of: first, at: 0) == 0..<2)
-        #expect(bodies.place(of: second, at: 1) == 2..<3)
-        #expect(bodies.place(of: first, at: 1) == nil)
-        #expect(bodies.place(of: second, at: 2) == nil)
+        #expect(bodies.range(of: first, at: 0) == 0..<2)
+        #expect(bodies.range(of: second, at: 1) == 2..<3)
+        #expect(bodies.range(of: first, at: 1) == nil)
+        #expect(bodies.range(of: second, at: 2) == nil)
     }
 
     @Test func nothingWaitsBeyondTheLimitOrAfterItsTurn() {
         let handover = BodyHandover(limit: 2_900)
-        func has(_ index: UInt64) -> Bool { handover.take(at: LogIndex(index)) != nil }
+        func has(_ index: UInt64) -> Bool { handover.removeBodies(at: LogIndex(index)) != nil }
         for index in UInt64(1)...3 { handover.offer(bodies, at: LogIndex(index)) }
         let early = [has(2), has(1), has(3)]
         #expect(early == [true, false, false])

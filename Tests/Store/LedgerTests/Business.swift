@@ -46,11 +46,11 @@ final class Business {
         try change(RegistryChange.putList(name: name, kind: kind, description: "", values: values))
     }
 
-    func commit<Outcome>(_ taken: Taken<Outcome>) throws -> Outcome {
-        guard let command = taken.command else { return taken.outcome }
+    func commit<Outcome>(_ update: StateUpdate<Outcome>) throws -> Outcome {
+        guard let command = update.command else { return update.outcome }
         leader.confirm(at: leader.applied.next)
         try follower.apply(.command, command.encode(), at: leader.applied, sealer: ledger.sealer)
-        guard case .transactions(_, let groups, let models) = command else { return taken.outcome }
+        guard case .transactions(_, let groups, let models) = command else { return update.outcome }
         for record in groups.flatMap(\.records) {
             known.payments[record.id] = KnownPayment(
                 userKey: record.userKey, body: record.body, judged: JudgedPayment(model: models.active), verdict: nil)
@@ -61,7 +61,7 @@ final class Business {
             }
             known.payments[record.id]?.ruling = record.ruling
         }
-        return taken.outcome
+        return update.outcome
     }
 
     func record(_ transaction: Transaction) -> ProposedRecord {
@@ -73,7 +73,7 @@ final class Business {
 
     @discardableResult
     func post(_ records: [ProposedRecord]) throws -> GroupOutcome {
-        try commit(ledger.take([ledger.group(records)], &leader, now: now))[0]
+        try commit(ledger.propose([ledger.group(records)], &leader, now: now))[0]
     }
 
     private func stored(_ id: TransactionID) -> KnownPayments {

@@ -79,7 +79,7 @@ import Testing
             small.now += Int64(random.below([60, 3_600, 100_000][random.below(3)])) * 1_000_000
             unlimited.now = small.now
             let lost = small.ledger.group([small.record(try small.transaction(words(&random)))])
-            small.leader.undo(try #require(try small.ledger.take([lost], &small.leader, now: small.now).undo))
+            small.leader.undo(try #require(try small.ledger.propose([lost], &small.leader, now: small.now).undo))
 
             let records = try (0...random.below(6)).map { _ in small.record(try small.transaction(words(&random))) }
             let outcome = try small.post(records)
@@ -133,14 +133,15 @@ import Testing
         let ledger = business.ledger
         let payment = try business.transaction("user_id=ada reference=first")
         let first = business.record(payment)
-        _ = try business.commit(ledger.take([ledger.group([first], key: 7)], &business.leader))
+        _ = try business.commit(ledger.propose([ledger.group([first], key: 7)], &business.leader))
         try business.tell("50x user_id=u# reference=r#")
         try restart(business)
         let again = [
             ledger.group([first]), ledger.group([business.record(payment)]), ledger.group(ids: [900], key: 7),
             ledger.group(ids: [901], key: 8),
         ]
-        #expect(try ledger.take(again, &business.leader).summary == ["duplicate", "duplicate", "key of 1 +1", "new"])
+        #expect(
+            try ledger.propose(again, &business.leader).summary == ["duplicate", "duplicate", "key of 1 +1", "new"])
         #expect(business.leader.profiles[user: first.userKey]?.count == 1)
     }
 }

@@ -78,7 +78,7 @@ import Testing
             }
             try #require(counts.inexact.isEmpty, "step \(step)")
 
-            let lost = try business.ledger.take(
+            let lost = try business.ledger.propose(
                 [business.ledger.group([new.record])], &business.leader, now: business.now)
             business.leader.undo(try #require(lost.undo))
             new.decision = cents > 800 ? .block : .approve

@@ -6,17 +6,17 @@ import Raft
 import Security
 import Testing
 
-/// What leaves the cluster is part of the fold: the next leader goes on where the last one was.
+/// What leaves the cluster is part of the state: the next leader goes on where the last one was.
 @Suite struct DeliveryTests {
     let ledger = TestLedger()
     var state = LedgerState(configuration: LedgerConfiguration(transactionIDs: 100, idempotencyKeys: 20, users: 20))
 
     private mutating func make(_ changes: DeliveryChange...) throws -> [DeliveryChangeOutcome] {
-        let taken = state.propose(ChangeList(changes), author: "ada", nowMicroseconds: newYear)
-        #expect((taken.command == nil) == (taken.undo == nil))
-        #expect((taken.command == nil) == !taken.outcome.all.contains(.changed))
-        if let command = taken.command { #expect(try Command.decode(command.encode()) == command) }
-        return taken.outcome.all
+        let update = state.propose(ChangeList(changes), author: "ada", nowMicroseconds: newYear)
+        #expect((update.command == nil) == (update.undo == nil))
+        #expect((update.command == nil) == !update.outcome.all.contains(.changed))
+        if let command = update.command { #expect(try Command.decode(command.encode()) == command) }
+        return update.outcome.all
     }
 
     private func position(_ index: UInt64, _ ordinal: UInt32 = 0) -> EntryPosition {

@@ -15,9 +15,9 @@ import Testing
     /// Makes a change and has it committed.
     @discardableResult
     private mutating func change(_ change: RegistryChange) -> RegistryOutcome {
-        let taken = state.propose(change, author: "ada", nowMicroseconds: newYear)
-        if taken.command != nil { state.confirm(at: state.applied.next) }
-        return taken.outcome
+        let update = state.propose(change, author: "ada", nowMicroseconds: newYear)
+        if update.command != nil { state.confirm(at: state.applied.next) }
+        return update.outcome
     }
 
     private func value(_ number: UInt64, _ other: UInt64? = nil) -> ListedValue {
@@ -113,10 +113,10 @@ import Testing
     @Test mutating func `a state reads back with its registry and its labels`() throws {
         change(.putList(name: "watched", kind: .merchant, description: "d", values: [value(1, 7), value(2)]))
         change(.putRules(text: "rules: []\n", comment: "none", restores: nil, expecting: nil))
-        let taken = try ledger.take([ledger.group(ids: [1, 2])], &state)
+        let update = try ledger.propose([ledger.group(ids: [1, 2])], &state)
         state.confirm(at: state.applied.next)
         var database = TestDatabase()
-        database.apply(taken.command!, at: state.applied)
+        database.apply(update.command!, at: state.applied)
         let labels = [ledger.label(1), ledger.label(2, .legitimate)]
         let labelled = try state.proposeLabels(
             labels, known: database.payments(labels.map(\.id)), nowMicroseconds: newYear, sealer: ledger.sealer)
@@ -136,10 +136,10 @@ import Testing
 
     @Test mutating func `a digest tells any difference of profiles, labels and registry`() throws {
         var digests: Set<String> = [state.digest().description]
-        let taken = try ledger.take([ledger.group(ids: [1])], &state)
+        let update = try ledger.propose([ledger.group(ids: [1])], &state)
         state.confirm(at: state.applied.next)
         var database = TestDatabase()
-        database.apply(taken.command!, at: state.applied)
+        database.apply(update.command!, at: state.applied)
         digests.insert(state.digest().description)
         let known = database.payments([TransactionID(rawValue: 1)])
         for verdict in [Verdict.fraud, .legitimate] {
@@ -157,11 +157,11 @@ import Testing
     @Test mutating func `a label that is carried twice is told what came of it, and undoes nothing said since`()
         throws
     {
-        let taken = try ledger.take([ledger.group(ids: [1, 2])], &state)
+        let update = try ledger.propose([ledger.group(ids: [1, 2])], &state)
         state.confirm(at: state.applied.next)
         var database = TestDatabase()
-        database.apply(taken.command!, at: state.applied)
-        func take(_ labels: [ProposedLabel], _ state: inout LedgerState) throws -> Taken<[LabelOutcome]> {
+        database.apply(update.command!, at: state.applied)
+        func take(_ labels: [ProposedLabel], _ state: inout LedgerState) throws -> StateUpdate<[LabelOutcome]> {
             let known = database.payments(labels.map(\.id))
             return try state.proposeLabels(labels, known: known, nowMicroseconds: newYear, sealer: ledger.sealer)
         }
@@ -183,9 +183,9 @@ import Testing
         database.apply(second.command!, at: follower.applied)
         var restored = try LedgerState(decoding: follower.encode(), configuration: state.configuration)
         for again in [fraud, since] {
-            let taken = try take(again, &restored)
-            #expect(taken.command == nil)
-            #expect(taken.outcome == again.map { $0.verdict == .fraud ? .accepted : .changed })
+            let update = try take(again, &restored)
+            #expect(update.command == nil)
+            #expect(update.outcome == again.map { $0.verdict == .fraud ? .accepted : .changed })
         }
         #expect(restored.encode() == follower.encode())
         // Said anew, it is a label like any other.
@@ -195,12 +195,12 @@ import Testing
     @Test mutating func `a label of a payment that the database lags behind waits, of one that nobody took is unknown`()
         throws
     {
-        let taken = try ledger.take([ledger.group(ids: [1])], &state)
+        let update = try ledger.propose([ledger.group(ids: [1])], &state)
         state.confirm(at: state.applied.next)
         #expect(!state.isCovered(by: KnownPayments(), payments: [ledger.label(1).id]))
         #expect(state.isCovered(by: KnownPayments(), payments: [ledger.label(2).id]))
         var database = TestDatabase()
-        database.apply(taken.command!, at: state.applied)
+        database.apply(update.command!, at: state.applied)
         let known = database.payments([TransactionID(rawValue: 1)])
         #expect(state.isCovered(by: known, payments: [ledger.label(1).id]))
         let labels = [ledger.label(2), ledger.label(1), ledger.label(1), ledger.label(1, .legitimate)]

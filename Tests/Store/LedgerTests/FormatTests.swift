@@ -20,8 +20,8 @@ import Testing
             transactionIDs: 50, idempotencyKeys: 4, users: 4, merchants: 4, labels: 4)
         var state = LedgerState(configuration: configuration, version: .initial)
         var database = TestDatabase()
-        func settle<Outcome>(_ taken: Taken<Outcome>) throws {
-            let command = try #require(taken.command, "\(taken.outcome)")
+        func settle<Outcome>(_ update: StateUpdate<Outcome>) throws {
+            let command = try #require(update.command, "\(update.outcome)")
             state.confirm(at: state.applied.next)
             database.apply(command, at: state.applied)
         }
@@ -41,7 +41,7 @@ import Testing
                     location: place == 4 ? "Lyon, FR" : "Berlin, DE", time: now - Int64(place) * 60_000_000)
                 return ledger.record(1 + entry * 5 + place, transaction)
             }
-            try settle(ledger.take([ledger.group(records, key: UInt128(entry))], &state, now: now))
+            try settle(ledger.propose([ledger.group(records, key: UInt128(entry))], &state, now: now))
         }
         let labels = [(1, Verdict.fraud), (6, .legitimate), (1, .legitimate)].enumerated().map { place, label in
             ProposedLabel(
@@ -51,7 +51,7 @@ import Testing
         try settle(
             state.proposeLabels(
                 labels, known: database.payments(labels.map(\.id)), nowMicroseconds: newYear, sealer: ledger.sealer))
-        try settle(ledger.take([ledger.stretch(ids: [200, 201], at: 0...1)], &state, now: newYear))
+        try settle(ledger.propose([ledger.stretch(ids: [200, 201], at: 0...1)], &state, now: newYear))
         try settle(
             state.propose(
                 ChangeList<DeliveryChange>([
@@ -107,7 +107,7 @@ import Testing
                 user: "u1", amount: amount, merchant: "m\(place)", location: "Oslo, NO",
                 time: newYear + 80_000_000_000)
             let group = ledger.group([ledger.record(900 + place, transaction)])
-            guard case .transactions(_, let groups, _)? = try ledger.take([group], &state).command else {
+            guard case .transactions(_, let groups, _)? = try ledger.propose([group], &state).command else {
                 Issue.record("not taken")
                 return
             }
@@ -147,8 +147,8 @@ import Testing
     private func governance(_ version: ClusterVersion) throws -> (entries: [UInt8], state: [UInt8]) {
         var state = try state(version)
         var entries: [UInt8] = []
-        func settle<Outcome>(_ taken: Taken<Outcome>?) throws {
-            entries += try #require(taken?.command).encode()
+        func settle<Outcome>(_ update: StateUpdate<Outcome>?) throws {
+            entries += try #require(update?.command).encode()
             state.confirm(at: state.applied.next)
         }
         let revocation = Revocation(

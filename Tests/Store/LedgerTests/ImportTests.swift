@@ -52,7 +52,7 @@ import Testing
 
     private func take(
         _ batch: ProposedImport, _ state: inout LedgerState, _ database: TestDatabase
-    ) throws -> Taken<ImportOutcome> {
+    ) throws -> StateUpdate<ImportOutcome> {
         try state.proposeImport(
             batch, stored: database.payments(batch.labels.map(\.label.id)), nowMicroseconds: today,
             sealer: ledger.sealer, judge: ledger.judge)
@@ -79,8 +79,8 @@ import Testing
         let whole = batch(0..<600)
         for (place, record) in whole.records.enumerated() {
             let now = record.occurredAtMicroseconds
-            let taken = try ledger.take([ledger.group([record])], &lived, now: now)
-            try livedDatabase.commit(taken.command, &lived, &livedLog)
+            let update = try ledger.propose([ledger.group([record])], &lived, now: now)
+            try livedDatabase.commit(update.command, &lived, &livedLog)
             for label in whole.labels.filter({ $0.after == place + 1 }).map(\.label) {
                 let labelled = try lived.proposeLabels(
                     [label], known: livedDatabase.payments([label.id]), nowMicroseconds: now, sealer: ledger.sealer)
@@ -165,7 +165,7 @@ import Testing
     func late() throws {
         var (state, database, log) = try founded()
         let live = record(1_300, at: today)
-        try database.commit(try ledger.take([ledger.group([live])], &state, now: today).command, &state, &log)
+        try database.commit(try ledger.propose([ledger.group([live])], &state, now: today).command, &state, &log)
         guard case .import(_, let entry) = try take(batch(0..<100), &state, database).command else {
             Issue.record("no entry")
             return

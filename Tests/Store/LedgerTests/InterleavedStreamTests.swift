@@ -24,7 +24,7 @@ import Testing
             return try ProposedGroup(from: &reader)
         }
         #expect(forwarded == group)
-        guard let command = try ledger.take([forwarded], &state).command else { return nil }
+        guard let command = try ledger.propose([forwarded], &state).command else { return nil }
         state.confirm(at: state.applied.next)
         #expect(try Command.decode(command.encode()) == command)
         return if case .transactions(_, let groups, _) = command { groups } else { nil }

@@ -16,15 +16,15 @@ import Testing
         var (state, database, log) = (LedgerState(version: .initial), TestDatabase(), [Command]())
         try database.commit(
             state.propose(VersionChange(to: version), author: "", nowMicroseconds: newYear).command, &state, &log)
-        try database.commit(ledger.take([ledger.group(ids: [1])], &state).command, &state, &log)
+        try database.commit(ledger.propose([ledger.group(ids: [1])], &state).command, &state, &log)
         return try labels.flatMap { verdict, age in
             let label = ledger.label(1, verdict, time: age.map { newYear - $0 * Self.day } ?? ProposedLabel.undated)
             var known = database.payments([label.id])
             known.distrustsClock = distrustsClock
-            let taken = try state.proposeLabels(
+            let update = try state.proposeLabels(
                 [label], known: known, nowMicroseconds: newYear, sealer: ledger.sealer)
-            if taken.command != nil { try database.commit(taken.command, &state, &log) }
-            return taken.outcome
+            if update.command != nil { try database.commit(update.command, &state, &log) }
+            return update.outcome
         }
     }
 
@@ -54,10 +54,10 @@ import Testing
         var (state, database, log) = (
             LedgerState(configuration: memories, version: .initial), TestDatabase(), [Command]()
         )
-        try database.commit(ledger.take([ledger.group(ids: Array(1...6))], &state).command, &state, &log)
+        try database.commit(ledger.propose([ledger.group(ids: Array(1...6))], &state).command, &state, &log)
         let labels = [1, 2, 3, 4, 5, 6].map { ledger.label($0) } + [ledger.label(1, .legitimate)]
-        let taken = try state.proposeLabels(
+        let update = try state.proposeLabels(
             labels, known: database.payments(labels.map(\.id)), nowMicroseconds: newYear, sealer: ledger.sealer)
-        #expect(taken.outcome.last == .changed)
+        #expect(update.outcome.last == .changed)
     }
 }

@@ -6,8 +6,8 @@ import Raft
 import TestSupport
 import Testing
 
-/// A leader that runs ahead and followers that fold what is committed must agree to the byte at every index, whatever is
-/// taken, committed or lost. Memories are tiny, so that they rotate within and across entries.
+/// A leader that runs ahead and followers that apply what is committed must agree to the byte at every index, whatever
+/// is proposed, committed or lost. Memories are tiny, so that they rotate within and across entries.
 @Suite struct LedgerAgreementTests {
     let ledger = TestLedger()
 
@@ -32,16 +32,16 @@ import Testing
                     let group = randomGroup(&random, &nextID)
                     return random.below(3) == 0 ? streamed(group, leader.streams, &random) : group
                 }
-                let taken = try ledger.take(groups, &leader, now: now)
-                #expect((taken.command == nil) == (taken.undo == nil))
-                if let command = taken.command, let undo = taken.undo { pending.append((command, undo)) }
+                let update = try ledger.propose(groups, &leader, now: now)
+                #expect((update.command == nil) == (update.undo == nil))
+                if let command = update.command, let undo = update.undo { pending.append((command, undo)) }
             case 5..<8:
                 guard !pending.isEmpty else { continue }
-                let (taken, _) = pending.removeFirst()
+                let (proposed, _) = pending.removeFirst()
                 let index = leader.applied.next
                 leader.confirm(at: index)
-                let command = try Command.decode(taken.encode())
-                #expect(command == taken)
+                let command = try Command.decode(proposed.encode())
+                #expect(command == proposed)
                 try follower.apply(command, at: index, sealer: ledger.sealer)
                 database.apply(command, at: index)
                 var settled = leader
@@ -53,47 +53,47 @@ import Testing
                 }
                 let known = database.payments(labels.map(\.id))
                 guard leader.isCovered(by: known, payments: labels.map(\.id)) else { continue }
-                let taken = try leader.proposeLabels(labels, known: known, nowMicroseconds: now, sealer: ledger.sealer)
-                #expect((taken.command == nil) == (taken.undo == nil))
-                if let command = taken.command, let undo = taken.undo { pending.append((command, undo)) }
+                let update = try leader.proposeLabels(labels, known: known, nowMicroseconds: now, sealer: ledger.sealer)
+                #expect((update.command == nil) == (update.undo == nil))
+                if let command = update.command, let undo = update.undo { pending.append((command, undo)) }
             case 9, 10:
-                let taken = leader.propose(randomChange(&random), author: "ada", nowMicroseconds: now)
-                #expect((taken.command == nil) == (taken.undo == nil))
-                if let command = taken.command, let undo = taken.undo { pending.append((command, undo)) }
+                let update = leader.propose(randomChange(&random), author: "ada", nowMicroseconds: now)
+                #expect((update.command == nil) == (update.undo == nil))
+                if let command = update.command, let undo = update.undo { pending.append((command, undo)) }
             case 11:
                 let position = StreamPosition(clusterID: "k\(random.below(2))", nextOffset: Int64(random.below(20)))
                 let change = StreamChange(
                     partition: ledger.partition(Int32(random.below(3))),
                     position: random.below(3) == 0 ? nil : position)
-                let taken = leader.propose(change, author: "ada", nowMicroseconds: now)
-                #expect((taken.command == nil) == (taken.undo == nil))
-                if let command = taken.command, let undo = taken.undo { pending.append((command, undo)) }
+                let update = leader.propose(change, author: "ada", nowMicroseconds: now)
+                #expect((update.command == nil) == (update.undo == nil))
+                if let command = update.command, let undo = update.undo { pending.append((command, undo)) }
             case 12, 13:
                 let reviews = (0..<(1 + random.below(3))).map { _ in randomReview(&random, below: nextID) }
                 let known = database.payments(reviews.map(\.id))
                 guard leader.isCovered(by: known, payments: reviews.map(\.id)) else { continue }
-                let taken = try leader.proposeReviews(
+                let update = try leader.proposeReviews(
                     reviews, known: known, nowMicroseconds: now, sealer: ledger.sealer)
-                #expect((taken.command == nil) == (taken.undo == nil))
-                if let command = taken.command, let undo = taken.undo { pending.append((command, undo)) }
+                #expect((update.command == nil) == (update.undo == nil))
+                if let command = update.command, let undo = update.undo { pending.append((command, undo)) }
             case 14, 15:
                 let changes = (0..<(1 + random.below(3))).map { _ in randomDeliveryChange(&random) }
-                let taken = leader.propose(ChangeList(changes), author: "ada", nowMicroseconds: now)
-                #expect((taken.command == nil) == (taken.undo == nil))
-                if let command = taken.command, let undo = taken.undo { pending.append((command, undo)) }
+                let update = leader.propose(ChangeList(changes), author: "ada", nowMicroseconds: now)
+                #expect((update.command == nil) == (update.undo == nil))
+                if let command = update.command, let undo = update.undo { pending.append((command, undo)) }
             case 18:
                 guard random.below(20) == 0 else { continue }
                 let version = max(leader.clusterVersion, random.below(2) == 0 ? .previous : .latest)
-                let taken = leader.propose(VersionChange(to: version), author: "ada", nowMicroseconds: now)
-                #expect((taken.command == nil) == (taken.undo == nil))
+                let update = leader.propose(VersionChange(to: version), author: "ada", nowMicroseconds: now)
+                #expect((update.command == nil) == (update.undo == nil))
                 #expect(leader.clusterVersion == version)
-                if let command = taken.command, let undo = taken.undo { pending.append((command, undo)) }
+                if let command = update.command, let undo = update.undo { pending.append((command, undo)) }
             case 16:
                 leader.advance(to: leader.applied.next)
                 follower.advance(to: follower.applied.next)
                 database.through = leader.applied
             default:
-                // The leader falls; the other one, which has folded all that was committed, leads on.
+                // The leader falls; the other one, which has applied all that was committed, leads on.
                 guard random.below(3) == 0 else { continue }
                 for proposed in pending.reversed() { leader.undo(proposed.undo) }
                 pending = []
@@ -118,10 +118,10 @@ import Testing
         for index in 1...60 {
             var restored = try LedgerState(decoding: state.encode(), configuration: configuration)
             let groups = [randomGroup(&random, &nextID), randomGroup(&random, &nextID)]
-            let taken = try ledger.take(groups, &state)
-            let again = try ledger.take(groups, &restored)
-            #expect(taken.outcome == again.outcome && taken.command == again.command)
-            guard taken.command != nil else {
+            let update = try ledger.propose(groups, &state)
+            let again = try ledger.propose(groups, &restored)
+            #expect(update.outcome == again.outcome && update.command == again.command)
+            guard update.command != nil else {
                 state.advance(to: LogIndex(UInt64(index)))
                 continue
             }
@@ -134,7 +134,7 @@ import Testing
     @Test func aDamagedCheckpointIsRefused() throws {
         let configuration = LedgerConfiguration(transactionIDs: 20, idempotencyKeys: 4, users: 4)
         var state = LedgerState(configuration: configuration)
-        _ = try ledger.take([ledger.group(ids: [1, 2], key: 3)], &state)
+        _ = try ledger.propose([ledger.group(ids: [1, 2], key: 3)], &state)
         state.confirm(at: LogIndex(1))
         let bytes = state.encode()
         for count in 0..<bytes.count {
@@ -147,20 +147,20 @@ import Testing
         }
     }
 
-    @Test func anEntryThatCannotBeFoldedChangesNothing() throws {
+    @Test func anEntryThatCannotBeAppliedChangesNothing() throws {
         var leader = LedgerState()
         var follower = LedgerState()
-        let taken = try ledger.take([ledger.group(ids: [1, 2], key: 3)], &leader)
-        try follower.apply(taken.command!, at: LogIndex(1), sealer: ledger.sealer)
+        let update = try ledger.propose([ledger.group(ids: [1, 2], key: 3)], &leader)
+        try follower.apply(update.command!, at: LogIndex(1), sealer: ledger.sealer)
         let before = follower.encode()
         #expect(throws: LedgerError.outOfOrder(index: LogIndex(1), applied: LogIndex(1))) {
-            try follower.apply(taken.command!, at: LogIndex(1), sealer: ledger.sealer)
+            try follower.apply(update.command!, at: LogIndex(1), sealer: ledger.sealer)
         }
         #expect(throws: LedgerError.outOfOrder(index: LogIndex(3), applied: LogIndex(1))) {
-            try follower.apply(taken.command!, at: LogIndex(3), sealer: ledger.sealer)
+            try follower.apply(update.command!, at: LogIndex(3), sealer: ledger.sealer)
         }
         #expect(throws: LedgerError.repeatedID(index: LogIndex(2), id: TransactionID(rawValue: 1))) {
-            try follower.apply(taken.command!, at: LogIndex(2), sealer: ledger.sealer)
+            try follower.apply(update.command!, at: LogIndex(2), sealer: ledger.sealer)
         }
         #expect(throws: LedgerError.timeWentBack(index: LogIndex(2))) {
             try follower.apply(
@@ -168,7 +168,7 @@ import Testing
         }
         let stranger = TestLedger(key: 2)
         var other = LedgerState()
-        let foreign = try stranger.take([stranger.group(ids: [5])], &other)
+        let foreign = try stranger.propose([stranger.group(ids: [5])], &other)
         #expect(throws: LedgerError.self) {
             try follower.apply(foreign.command!, at: LogIndex(2), sealer: ledger.sealer)
         }
@@ -177,16 +177,16 @@ import Testing
         #expect(follower.applied == LogIndex(2))
     }
 
-    /// Followers fold with the token that the leader observed, and come to the leader's bytes.
+    /// Followers apply a payment with the token that the leader observed, and come to the leader's bytes.
     @Test func whoFollowsNeedNotObserve() throws {
         var random = SeededRandom(seed: 5)
         var leader = LedgerState()
         var follower = LedgerState()
         var nextID = 1
         for number in 1...40 {
-            let taken = try ledger.take([randomGroup(&random, &nextID), randomGroup(&random, &nextID)], &leader)
+            let update = try ledger.propose([randomGroup(&random, &nextID), randomGroup(&random, &nextID)], &leader)
             let index = LogIndex(UInt64(number))
-            guard case .transactions(let time, let groups, _) = taken.command else {
+            guard case .transactions(let time, let groups, _) = update.command else {
                 leader.advance(to: index)
                 follower.advance(to: index)
                 continue
@@ -200,10 +200,10 @@ import Testing
         }
     }
 
-    @Test func theTokenOfTheEntryIsTheOneThatIsFolded() throws {
+    @Test func theTokenOfTheEntryIsTheOneThatIsApplied() throws {
         var leader = LedgerState()
-        let taken = try ledger.take([ledger.group(ids: [1, 2])], &leader)
-        guard case .transactions(let time, let groups, _) = taken.command else { Issue.record("no command"); return }
+        let update = try ledger.propose([ledger.group(ids: [1, 2])], &leader)
+        guard case .transactions(let time, let groups, _) = update.command else { Issue.record("no command"); return }
         let token = Token(repeating: 9)
         let changed = Command.transactions(timeMicroseconds: time, groups: groups.map { $0.withTokens { _ in token } })
         var follower = LedgerState()

@@ -33,7 +33,7 @@ import Testing
     func beginning() throws {
         #expect(try upgraded().state.registry.alertLimit == .standard)
         var state = LedgerState(configuration: configuration, version: .previous)
-        _ = try ledger.take([group(0..<1)], &state)
+        _ = try ledger.propose([group(0..<1)], &state)
         state.confirm(at: state.applied.next)
         _ = state.propose(VersionChange(to: .latest), author: "ada", nowMicroseconds: newYear)
         state.confirm(at: state.applied.next)
@@ -75,9 +75,9 @@ import Testing
         }
         for step in 0..<100 {
             // What an election takes back leaves no trace.
-            let lost = try ledger.take([group(step * 20..<step * 20 + 9)], &leader, now: newYear + 1)
+            let lost = try ledger.propose([group(step * 20..<step * 20 + 9)], &leader, now: newYear + 1)
             leader.undo(try #require(lost.undo))
-            try take(ledger.take([group(step * 20..<step * 20 + 20)], &leader, now: newYear + Int64(step)).command)
+            try take(ledger.propose([group(step * 20..<step * 20 + 20)], &leader, now: newYear + Int64(step)).command)
             if step == 80 {
                 let change = RegistryChange.setAlertRanking(.probability)
                 try take(leader.propose(change, author: "a", nowMicroseconds: newYear).command)

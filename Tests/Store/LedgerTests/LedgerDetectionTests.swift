@@ -7,7 +7,7 @@ import Raft
 import Security
 import Testing
 
-/// What payments are judged by is part of the fold: whoever folds the same log judges the next payment alike.
+/// What payments are judged by is part of the state: whoever applies the same log judges the next payment alike.
 @Suite struct LedgerDetectionTests {
     let ledger = TestLedger()
     static let models = [1, 2].map { ModelFixture.model(seed: $0) }
@@ -16,12 +16,12 @@ import Testing
 
     private func id(_ model: DetectionModel) -> ModelID { ModelID(model.header.id)! }
 
-    /// A change, taken and committed.
+    /// A change, proposed and committed.
     private func change(
         _ change: RegistryChange, _ state: inout LedgerState, _ log: inout [Command]
     ) throws {
-        let taken = state.propose(change, author: "ada", nowMicroseconds: newYear)
-        log.append(try #require(taken.command, "\(taken.outcome)"))
+        let update = state.propose(change, author: "ada", nowMicroseconds: newYear)
+        log.append(try #require(update.command, "\(update.outcome)"))
         state.confirm(at: state.applied.next)
     }
 
@@ -53,8 +53,8 @@ import Testing
         var state = try begin(&log)
         var database = TestDatabase()
         for step in 0..<30 {
-            let taken = try ledger.take([group(step * 8..<step * 8 + 8)], &state, now: newYear)
-            try database.commit(taken.command, &state, &log)
+            let update = try ledger.propose([group(step * 8..<step * 8 + 8)], &state, now: newYear)
+            try database.commit(update.command, &state, &log)
             switch step {
             case 3:
                 for model in Self.models {
@@ -85,12 +85,12 @@ import Testing
         // The old leader's caches are full, the new one's are empty; a third one starts from a checkpoint.
         var restored = try LedgerState(decoding: follower.encode(), configuration: configuration)
         let groups = [group(300..<340)]
-        let taken = try ledger.take(groups, &old)
+        let update = try ledger.propose(groups, &old)
         let again = try follower.propose(groups, nowMicroseconds: newYear, sealer: ledger.sealer, judge: Judge())
         let third = try restored.propose(groups, nowMicroseconds: newYear, sealer: ledger.sealer, judge: Judge())
-        #expect(taken.command == again.command && taken.outcome == again.outcome)
-        #expect(taken.command == third.command)
-        guard case .transactions(_, let news, let models) = taken.command else { Issue.record("no command"); return }
+        #expect(update.command == again.command && update.outcome == again.outcome)
+        #expect(update.command == third.command)
+        guard case .transactions(_, let news, let models) = update.command else { Issue.record("no command"); return }
         #expect(models == JudgingModels(active: id(Self.models[1]), shadow: id(Self.models[0])))
         let records = news.flatMap(\.records)
         #expect(records.allSatisfy { $0.scores.model != nil && $0.scores.shadow != nil })
@@ -108,7 +108,7 @@ import Testing
             """
         try change(.putRules(text: rules, comment: "", restores: nil, expecting: nil), &state, &log)
         func hits(afterPayment id: Int) throws -> [String: UInt64] {
-            _ = try ledger.take([ledger.group(ids: [id])], &state)
+            _ = try ledger.propose([ledger.group(ids: [id])], &state)
             state.confirm(at: state.applied.next)
             #expect(state.hitsByRule == ledger.judge.hits)
             return Dictionary(uniqueKeysWithValues: state.hitsByRule.map { ($0.key.rule, $0.value) })
@@ -128,7 +128,7 @@ import Testing
         let (state, _) = try ledLog()
         var together = state
         var alone = state
-        let taken = try together.propose(
+        let update = try together.propose(
             [group(300..<340)], nowMicroseconds: newYear, sealer: ledger.sealer, judge: Judge())
         let judge = Judge()
         var records: [LedgerRecord] = []
@@ -138,7 +138,7 @@ import Testing
             guard case .transactions(_, let groups, _) = one.command else { Issue.record("no command"); return }
             records += groups.flatMap(\.records)
         }
-        guard case .transactions(_, let groups, _) = taken.command else { Issue.record("no command"); return }
+        guard case .transactions(_, let groups, _) = update.command else { Issue.record("no command"); return }
         // Sealed anew each time, the bodies differ.
         #expect(groups.flatMap(\.records).map(\.score) == records.map(\.score))
         #expect(groups.flatMap(\.records).map(\.reasons) == records.map(\.reasons))
@@ -146,10 +146,10 @@ import Testing
 
     @Test func `a label changes what is known of the merchant, and a later one takes it back`() throws {
         var state = LedgerState(configuration: configuration)
-        let taken = try ledger.take([group(0..<8)], &state)
+        let update = try ledger.propose([group(0..<8)], &state)
         state.confirm(at: state.applied.next)
         var database = TestDatabase()
-        database.apply(taken.command!, at: state.applied)
+        database.apply(update.command!, at: state.applied)
         let known = database.payments([TransactionID(rawValue: 1)])
         let event = try ledger.event(of: group(1..<2).records[0])
         func features(_ state: LedgerState) -> [Float] {
@@ -169,7 +169,7 @@ import Testing
             [ledger.label(1, .legitimate)], known: known, nowMicroseconds: newYear, sealer: ledger.sealer)
         #expect(genuine.outcome == [.changed])
         var direct = LedgerState(configuration: configuration)
-        try direct.apply(taken.command!, at: LogIndex(1), sealer: ledger.sealer)
+        try direct.apply(update.command!, at: LogIndex(1), sealer: ledger.sealer)
         _ = try direct.proposeLabels(
             [ledger.label(1, .legitimate)], known: known, nowMicroseconds: newYear, sealer: ledger.sealer)
         #expect(features(state) == features(direct))
@@ -198,9 +198,9 @@ import Testing
         #expect(state.registry.modelToRollBackTo == .some(nil))
         try change(.rollBackModel(to: nil, from: id(Self.models[0])), &state, &log)
         #expect(state.registry.activeModel == nil && state.registry.modelToRollBackTo == nil)
-        let taken = state.propose(
+        let update = state.propose(
             RegistryChange.removeModel(id(Self.models[0])), author: "ada", nowMicroseconds: newYear)
-        guard case .changed = taken.outcome else { Issue.record("\(taken.outcome)"); return }
+        guard case .changed = update.outcome else { Issue.record("\(update.outcome)"); return }
     }
 
     @Test func `labels tell how right the models were, and a changed one counts once`() throws {
@@ -234,9 +234,9 @@ import Testing
             RegistryChange.putModel(id: ModelID(rawValue: 1), artifact: artifact),
             .putModel(id: id(Self.models[0]), artifact: Array(artifact.dropLast())),
         ] {
-            let taken = state.propose(change, author: "ada", nowMicroseconds: newYear)
-            guard case .refused(.unusable) = taken.outcome else { Issue.record("\(taken.outcome)"); return }
-            #expect(taken.command == nil && state.pendingCount == 0)
+            let update = state.propose(change, author: "ada", nowMicroseconds: newYear)
+            guard case .refused(.unusable) = update.outcome else { Issue.record("\(update.outcome)"); return }
+            #expect(update.command == nil && state.pendingCount == 0)
         }
     }
 }

@@ -10,10 +10,10 @@ import Testing
 
     /// So many new payments with keys come first that memory forgets all that it had.
     private mutating func outcome(of group: ProposedGroup) throws -> String? {
-        _ = try ledger.take([ledger.group(ids: [1], key: 1, keyFingerprint: 7)], &state)
+        _ = try ledger.propose([ledger.group(ids: [1], key: 1, keyFingerprint: 7)], &state)
         state.confirm(at: state.applied.next)
         let others = (10..<20).map { ledger.group(ids: [$0], key: UInt128($0)) }
-        return try ledger.take(others + [group], &state).summary.last
+        return try ledger.propose(others + [group], &state).summary.last
     }
 
     @Test mutating func `still knows a repetition`() throws {

@@ -132,12 +132,12 @@ import Testing
         apply(.shadowModel(id), at: 1)
         #expect(waiting() == id && waiting("scores in the shadow") == nil)
         apply(.activateModel(id), at: 3)
-        #expect(waiting() == nil && registry.takenBack(asOf: 3) == nil)
+        #expect(waiting() == nil && registry.rollBackByTraining(asOf: 3) == nil)
         apply(.rollBackModel(to: nil, from: id), at: 4)
-        #expect(waiting() == nil && registry.takenBack(asOf: 6 * day)?.previous == id)
-        #expect(registry.takenBack(asOf: 8 * day) == nil)
+        #expect(waiting() == nil && registry.rollBackByTraining(asOf: 6 * day)?.previous == id)
+        #expect(registry.rollBackByTraining(asOf: 8 * day) == nil)
         apply(.activateModel(id), by: "ada", at: 5)
         apply(.rollBackModel(to: nil, from: id), by: "ada", at: 6)
-        #expect(registry.takenBack(asOf: 7) == nil)
+        #expect(registry.rollBackByTraining(asOf: 7) == nil)
     }
 }

@@ -18,10 +18,10 @@ import Testing
 
     private mutating func change(_ change: RegistryChange, _ precondition: Precondition?) -> RegistryOutcome {
         let before = state.registry.revision
-        let taken = state.propose(change, if: precondition, author: "ada", nowMicroseconds: newYear)
-        #expect((taken.command == nil) == (state.registry.revision == before))
-        if taken.command != nil { state.confirm(at: state.applied.next) }
-        return taken.outcome
+        let update = state.propose(change, if: precondition, author: "ada", nowMicroseconds: newYear)
+        #expect((update.command == nil) == (state.registry.revision == before))
+        if update.command != nil { state.confirm(at: state.applied.next) }
+        return update.outcome
     }
 
     private static func list(_ values: [UInt64]) -> RegistryChange {
@@ -87,11 +87,11 @@ import Testing
     }
 
     private mutating func change(_ change: DeliveryChange, _ precondition: Precondition) -> DeliveryChangeOutcome {
-        let taken = state.propose(
+        let update = state.propose(
             ChangeList<DeliveryChange>([change]), if: precondition, author: "ada", nowMicroseconds: newYear)
-        #expect((taken.command == nil) == (taken.outcome.all != [.changed]))
-        if taken.command != nil { state.confirm(at: state.applied.next) }
-        return taken.outcome.all[0]
+        #expect((update.command == nil) == (update.outcome.all != [.changed]))
+        if update.command != nil { state.confirm(at: state.applied.next) }
+        return update.outcome.all[0]
     }
 
     @Test mutating func aWebhookHasAnotherVersionAfterEachChange() throws {

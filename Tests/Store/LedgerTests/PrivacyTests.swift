@@ -21,7 +21,7 @@ import Testing
         try ledger.sealer.adopt(ring)
         try commit(leader.propose(VersionChange(to: .latest), author: "", nowMicroseconds: newYear))
         try commit(
-            ledger.take([ledger.group(ids: [1, 2], user: "ada"), ledger.group(ids: [3], user: "bob")], &leader))
+            ledger.propose([ledger.group(ids: [1, 2], user: "ada"), ledger.group(ids: [3], user: "bob")], &leader))
         let sealed = ledger.sealer.seal(Array("ada".utf8), associatedData: withUnsafeBytes(of: ada, Array.init))
         let list = RegistryChange.putList(
             name: "a", kind: .user, description: "", values: [ListedValue(key: ada, keys: [ada], sealed: sealed)])
@@ -33,8 +33,8 @@ import Testing
     }
 
     /// A follower that reads the entry, and one that reads a checkpoint, must get the leader's state.
-    private mutating func commit<Outcome>(_ taken: Taken<Outcome>) throws {
-        guard let command = taken.command else { return }
+    private mutating func commit<Outcome>(_ update: StateUpdate<Outcome>) throws {
+        guard let command = update.command else { return }
         leader.confirm(at: leader.applied.next)
         try follower.apply(.command, command.encode(), at: leader.applied, sealer: ledger.sealer)
         #expect(follower.digest() == leader.digest())
@@ -46,14 +46,14 @@ import Testing
     @discardableResult
     private mutating func make<Kind: Change>(_ change: Kind) throws -> Kind.Outcome {
         let before = leader.digest()
-        func take(_ state: inout LedgerState, _ sealer: Sealer) -> Taken<Kind.Outcome> {
+        func take(_ state: inout LedgerState, _ sealer: Sealer) -> StateUpdate<Kind.Outcome> {
             state.propose(change, members: [1, 2], author: "eve", nowMicroseconds: newYear, sealer: sealer)
         }
         if let undo = take(&leader, ledger.sealer).undo { leader.undo(undo) }
         #expect(leader.digest() == before)
-        let taken = take(&leader, ledger.sealer)
-        try commit(taken)
-        return taken.outcome
+        let update = take(&leader, ledger.sealer)
+        try commit(update)
+        return update.outcome
     }
 
     private mutating func report(_ node: UInt64, purge: UInt64 = 0, found: [KeyID] = []) throws {

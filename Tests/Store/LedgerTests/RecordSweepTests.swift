@@ -97,7 +97,7 @@ import Testing
 
     @Test func `keeps an erased id and an Idempotency-Key for a day`() throws {
         let record = business.record(try business.transaction("user_id=ada"))
-        _ = try business.commit(business.ledger.take([business.ledger.group([record], key: 7)], &business.leader))
+        _ = try business.commit(business.ledger.propose([business.ledger.group([record], key: 7)], &business.leader))
         try business.erase("ada")
         try business.sweep()
         try business.tell("+23h")
@@ -114,10 +114,10 @@ import Testing
         try business.erase("ada")
         let found = try business.search()
         #expect(found.deleted.count == 2)
-        let taken = try business.leader.proposeImport(
+        let update = try business.leader.proposeImport(
             ProposedImport(records: [record], labels: []), deleted: [record.id], stored: KnownPayments(),
             nowMicroseconds: business.now, sealer: business.ledger.sealer, judge: business.ledger.judge)
-        #expect(try business.commit(taken).payments == 1)
+        #expect(try business.commit(update).payments == 1)
         try business.change(found)
         try business.tell("+2d")
         try business.sweep()
@@ -130,7 +130,7 @@ import Testing
         let labelled = try pay("reference=labelled")
         try business.change(PrivacyChange.setRetention(Self.policy))
         try business.tell("+31d reference=young")
-        let end = Expiry.Place(occurredAtMicroseconds: newYear + 1, id: labelled.id)
+        let end = Expiry.Position(occurredAtMicroseconds: newYear + 1, id: labelled.id)
         let expiry = Expiry(policy: Self.policy, heldUsers: [], scope: .rows(after: .start, through: end, count: 1))
         #expect(try business.change(PrivacyChange.expire(expiry)) == .changed)
         try business.change(PrivacyChange.setRetention(laterPolicy))

@@ -105,7 +105,7 @@ private struct ScoredDays {
                 detector.stage(payment.event, $0, history: $1)
             }
             detector.assessStaged { history.add($0.score, of: payment.event, lacking: $0.missingInputs, at: .max) }
-            profiles.fold(payment.event, token, .approve)
+            profiles.apply(payment.event, token, .approve)
             if number.isMultiple(of: 200) { findings += (0..<4).map(history.presence) + [history.drift.finding] }
         }
         #expect(findings.count { $0 == .unusual } == 0 && findings.last == .usual)

@@ -60,9 +60,9 @@ import Testing
                 }
             }
         }
-        let taken = try shared.ledger.take([stretch(records, reports)], &shared.leader)
-        _ = try shared.commit(taken)
-        guard case .transactions(_, let groups, _)? = taken.command else {
+        let update = try shared.ledger.propose([stretch(records, reports)], &shared.leader)
+        _ = try shared.commit(update)
+        guard case .transactions(_, let groups, _)? = update.command else {
             Issue.record("the stretch has no entry")
             return
         }
@@ -86,7 +86,7 @@ import Testing
             ProposedReport(outcome(.declined, of: first.id), after: 2),
             ProposedReport(outcome(.authorised, of: nobody), after: 2),
         ]
-        _ = try business.commit(business.ledger.take([stretch([first, second], reports)], &business.leader))
+        _ = try business.commit(business.ledger.propose([stretch([first, second], reports)], &business.leader))
         #expect(business.follower.streams.all.map(\.position.waiting) == [[4, 5]] && business.agrees)
     }
 }

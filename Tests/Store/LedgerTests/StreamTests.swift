@@ -13,7 +13,7 @@ import Testing
         configuration: LedgerConfiguration(transactionIDs: 100, idempotencyKeys: 20, users: 20))
 
     private mutating func take(_ groups: ProposedGroup...) throws -> [GroupOutcome] {
-        try ledger.take(groups, &state).outcome
+        try ledger.propose(groups, &state).outcome
     }
 
     @Test mutating func aStretchIsTakenWhereTheStreamGoesOn() throws {
@@ -49,7 +49,7 @@ import Testing
                 var reader = ByteReader(bytes)
                 return try ProposedGroup(from: &reader)
             }
-            try commit(try ledger.take([forwarded], &state).command)
+            try commit(try ledger.propose([forwarded], &state).command)
             #expect(follower.streams[ledger.partition()]?.lastRecord == mark)
         }
         let same = StreamChange(
@@ -66,9 +66,9 @@ import Testing
             ledger.stretch(ids: [1, 2], at: 0...1), ledger.stretch(ids: [3], at: 1...1),
             ledger.stretch(ids: [3], at: 3...3),
         ] {
-            let taken = try ledger.take([stretch], &state)
-            #expect(taken.outcome == [.streamRefused(.offsetConflict(next: 2))])
-            #expect(taken.command == nil && taken.undo == nil)
+            let update = try ledger.propose([stretch], &state)
+            #expect(update.outcome == [.streamRefused(.offsetConflict(next: 2))])
+            #expect(update.command == nil && update.undo == nil)
         }
         let other = ledger.stretch(ids: [3], at: 2...2, cluster: "another")
         #expect(try take(other) == [.streamRefused(.streamChanged(clusterID: "kafka", next: 2))])
@@ -81,15 +81,15 @@ import Testing
             ledger.stretch(ids: [3], at: 1...1), ledger.stretch(ids: [4], at: 0...0, partition: 1),
             ledger.stretch(ids: [5], at: 2...2),
         ]
-        let taken = try ledger.take(stretches, &state)
+        let update = try ledger.propose(stretches, &state)
         #expect(
-            taken.outcome == [
+            update.outcome == [
                 .streamed(ledger.receipt(next: 1, accepted: 1)), .streamed(ledger.receipt(next: 2, accepted: 1)),
                 .streamRefused(.offsetConflict(next: 2)), .streamed(ledger.receipt(next: 1, accepted: 1)),
                 .streamed(ledger.receipt(next: 3, accepted: 1)),
             ])
         var follower = LedgerState(configuration: state.configuration)
-        try follower.apply(try Command.decode(taken.command!.encode()), at: LogIndex(1), sealer: ledger.sealer)
+        try follower.apply(try Command.decode(update.command!.encode()), at: LogIndex(1), sealer: ledger.sealer)
         state.confirm(at: LogIndex(1))
         #expect(follower.encode() == state.encode())
         #expect(follower.streams.all.map(\.position.nextOffset) == [3, 1])
@@ -105,28 +105,28 @@ import Testing
                 ledger.record(1, ledger.transaction()), ledger.record(2, ledger.transaction(amount: "7")),
                 ledger.record(3, ledger.transaction()), ledger.record(3, ledger.transaction()),
             ], mayBeKnown: true)
-        let taken = try ledger.take([group], &state)
+        let update = try ledger.propose([group], &state)
         #expect(
-            taken.outcome == [
+            update.outcome == [
                 .streamed(StreamReceipt(nextOffset: 15, accepted: 1, duplicates: 2, deadLetters: 2))
             ])
-        guard case .transactions(_, let groups, _) = taken.command else { Issue.record("no command"); return }
+        guard case .transactions(_, let groups, _) = update.command else { Issue.record("no command"); return }
         #expect(groups.count == 1 && groups[0].records.map(\.id.rawValue) == [3] && groups[0].key == nil)
         #expect(groups[0].source == group.stream?.range)
         #expect(groups[0].deadLetters.map(\.offset) == [11, 12])
         let reused = groups[0].deadLetters[1]
         #expect(reused.reason == "id_reused" && reused.transactionID == TransactionID(rawValue: 2))
         #expect(reused.content == group.records[1].body)
-        #expect(try Command.decode(taken.command!.encode()) == taken.command)
+        #expect(try Command.decode(update.command!.encode()) == update.command)
     }
 
     @Test mutating func aStretchOfNothingMovesTheStream() throws {
         let empty = ProposedGroup(
             stream: StreamOrigin(range: ledger.range(at: 0...9), offsets: [], deadLetters: []), records: [],
             mayBeKnown: false)
-        let taken = try ledger.take([empty], &state)
-        #expect(taken.outcome == [.streamed(ledger.receipt(next: 10, accepted: 0))])
-        #expect(taken.command != nil && state.transactionCount == 0)
+        let update = try ledger.propose([empty], &state)
+        #expect(update.outcome == [.streamed(ledger.receipt(next: 10, accepted: 0))])
+        #expect(update.command != nil && state.transactionCount == 0)
     }
 
     @Test mutating func whatIsUndoneIsTakenAgain() throws {
@@ -134,7 +134,7 @@ import Testing
         state.confirm(at: LogIndex(1))
         let before = state.encode()
         let undos = try [1, 2].map {
-            try #require(try ledger.take([ledger.stretch(ids: [$0 + 1], at: Int64($0)...Int64($0))], &state).undo)
+            try #require(try ledger.propose([ledger.stretch(ids: [$0 + 1], at: Int64($0)...Int64($0))], &state).undo)
         }
         let reset = state.propose(
             StreamChange(partition: ledger.partition(), position: nil), author: "ada", nowMicroseconds: newYear)
@@ -149,9 +149,9 @@ import Testing
         state.confirm(at: LogIndex(1))
         let position = StreamPosition(clusterID: "another", nextOffset: 0)
         let change = StreamChange(partition: ledger.partition(), position: position)
-        let taken = state.propose(change, author: "ada", nowMicroseconds: newYear)
-        #expect(taken.outcome == .changed(previous: StreamPosition(clusterID: "kafka", nextOffset: 101)))
-        #expect(try Command.decode(taken.command!.encode()) == taken.command)
+        let update = state.propose(change, author: "ada", nowMicroseconds: newYear)
+        #expect(update.outcome == .changed(previous: StreamPosition(clusterID: "kafka", nextOffset: 101)))
+        #expect(try Command.decode(update.command!.encode()) == update.command)
         let again = state.propose(change, author: "ada", nowMicroseconds: newYear)
         #expect(again.outcome == .unchanged && again.command == nil && again.undo == nil)
         let next = ledger.stretch(ids: [2], at: 0...0, cluster: "another")
@@ -181,16 +181,16 @@ import Testing
 
     @Test mutating func anEntryOutOfPlaceIsRefusedWhole() throws {
         var leader = state
-        let first = try ledger.take([ledger.stretch(ids: [1], at: 0...0)], &leader).command!
-        let second = try ledger.take([ledger.stretch(ids: [2], at: 1...1)], &leader).command!
+        let first = try ledger.propose([ledger.stretch(ids: [1], at: 0...0)], &leader).command!
+        let second = try ledger.propose([ledger.stretch(ids: [2], at: 1...1)], &leader).command!
         try state.apply(first, at: LogIndex(1), sealer: ledger.sealer)
         let before = state.encode()
-        let expected = LedgerError.streamOutOfPlace(
+        let expected = LedgerError.streamOutOfOrder(
             index: LogIndex(2), partition: ledger.partition(), .offsetConflict(next: 1))
         var again = state
         do throws(LedgerError) {
             try again.apply(first, at: LogIndex(2), sealer: ledger.sealer)
-            Issue.record("folded twice")
+            Issue.record("applied twice")
         } catch {
             #expect(error == expected)
         }

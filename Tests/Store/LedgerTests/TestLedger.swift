@@ -56,9 +56,9 @@ struct TestLedger {
         group(ids.map { record($0, transaction(user: user)) }, key: key, keyFingerprint: keyFingerprint)
     }
 
-    func take(
+    func propose(
         _ groups: [ProposedGroup], _ state: inout LedgerState, now: Int64 = newYear
-    ) throws -> Taken<[GroupOutcome]> {
+    ) throws -> StateUpdate<[GroupOutcome]> {
         try state.propose(groups, nowMicroseconds: now, sealer: sealer, judge: judge)
     }
 }
@@ -140,7 +140,7 @@ extension LedgerState {
     }
 }
 
-extension Taken<[GroupOutcome]> {
+extension StateUpdate<[GroupOutcome]> {
     /// "new" or "duplicate" for each record, or the group's other outcome.
     var summary: [String] {
         outcome.map { outcome in

@@ -94,7 +94,7 @@ import struct Security.SealingKey
         defer { taker.stop() }
         for _ in 0..<2 {
             try await snapshot.install(at: taker)
-            #expect(taker.coordinator.foldedIndex == LogIndex(4) && taker.store.appliedIndex == LogIndex(6))
+            #expect(taker.coordinator.stateIndex == LogIndex(4) && taker.store.appliedIndex == LogIndex(6))
             #expect(taker.checkpoints.coveredIndex == LogIndex(4))
         }
         let (checkpoint, damaged) = try LedgerCheckpoint.newest(in: taker.directory + "/checkpoints", clusterID: "test")

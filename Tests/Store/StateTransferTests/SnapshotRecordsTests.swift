@@ -32,7 +32,7 @@ import Testing
         let giver = try SoloNode(log: Self.entries)
         defer { giver.stop() }
         try await giver.commit(through: LogIndex(25))
-        let expected = try await giver.coordinator.sequencer.committedFold().state.encode()
+        let expected = try await giver.coordinator.sequencer.committedState().state.encode()
         #expect(expected.count > 1 << 20)
         try await installAndResume(try await LentSnapshot(of: giver), expecting: expected)
         try await eventually("the end of the giver's working copies") {
@@ -47,7 +47,7 @@ import Testing
         let abandoned = LedgerCheckpoint.recordFolder(index: LogIndex(99), in: checkpoints)
         try FileManager.default.createDirectory(atPath: abandoned, withIntermediateDirectories: false)
         try await snapshot.install(at: taker)
-        #expect(try await taker.coordinator.sequencer.committedFold().state.encode().elementsEqual(expected))
+        #expect(try await taker.coordinator.sequencer.committedState().state.encode().elementsEqual(expected))
         #expect(!FileSystem.exists(abandoned))
         #expect(try FileManager.default.contentsOfDirectory(atPath: taker.directory + "/state").count == 1)
 

@@ -128,7 +128,7 @@ package final class SoloNode: Sendable {
         coordinator = Coordinator(
             replica: replica, consensus: consensus, store: store, checkpoints: checkpoints,
             sealer: sealer, blindIndex: blindIndex,
-            fold: CommittedFold(state: storage.emptyState(), term: .zero, membership: membership),
+            initial: CommittedState(state: storage.emptyState(), term: .zero, membership: membership),
             options: coordinatorOptions, clock: clock, logger: logger, onFailure: { _ in })
         let limits = TransferLimits(
             scrubRestSeconds: 1, scrubBytesPerSecond: 1 << 30, backgroundBytesPerSecond: 1 << 30)
@@ -155,7 +155,7 @@ package final class SoloNode: Sendable {
         return node
     }
 
-    /// A follower that has this node's log, and has folded nothing yet.
+    /// A follower that has this node's log, and has applied nothing yet.
     package func restarted(ipLookUp: Intake.IPLookUp? = nil) throws -> SoloNode {
         let node = try SoloNode(
             log: entries.entries(from: LogIndex(1), through: entries.last, maxBytes: .max), ipLookUp: ipLookUp)
@@ -199,11 +199,11 @@ package final class SoloNode: Sendable {
         return try result.get()
     }
 
-    /// The fold and PostgreSQL have it when this returns.
+    /// The state and PostgreSQL have it when this returns.
     package func commit(through index: LogIndex) async throws {
         coordinator.committed(through: index)
         try await store.waitUntilApplied(index, deadline: .now + patience)
-        try await eventually("the fold") { coordinator.foldedIndex >= index }
+        try await eventually("the state") { coordinator.stateIndex >= index }
     }
 
     /// PostgreSQL has all that is committed.

@@ -47,7 +47,7 @@ struct StoredFeatures {
         let judge = Judge()
         try read(progress: { progress($0, "replaying") }) { item in
             try backfill?.advance(to: item)
-            try replay.take(item, of: history) { moment, replay in
+            try replay.apply(item, of: history) { moment, replay in
                 let stored = moment.transaction
                 guard moment.event.kind.isScored, period.contains(moment.event.occurredAtMicroseconds) else {
                     return stored.ruling

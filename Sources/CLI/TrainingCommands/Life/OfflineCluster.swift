@@ -61,7 +61,7 @@ struct OfflineCluster {
     mutating func reportOutcome(of number: Int, _ event: PaymentEvent) {
         let outcome = OutcomeEvent(facts[number], becomes: event)
         facts[number] = outcome.after
-        replay.take(outcome)
+        replay.apply(outcome)
         samples.setOutcome(event.outcome, of: number)
     }
 
@@ -73,7 +73,7 @@ struct OfflineCluster {
         let label = LabelEvent(
             payment: known.event, verdict: verdict, previous: known.verdict, labelledAtMicroseconds: time,
             ruling: known.ruling)
-        replay.take(label)
+        replay.apply(label)
         samples.label(number, verdict, atMicroseconds: time)
     }
 

@@ -25,14 +25,14 @@ package struct WrittenTime {
     /// Reads what a person has typed, as microseconds since 1970; nil if it is no time, or can mean two.
     package static func read(_ text: String) -> Int64? {
         var text = text
-        return text.withUTF8 { asInVersion0_2(UnsafeRawBufferPointer($0), order: nil) }
+        return text.withUTF8 { readPlain(UnsafeRawBufferPointer($0), order: nil) }
     }
 
     /// Reads one cell, in UTC unless it has an offset. Nil for years of two digits, names of zones and times of day
     /// without a colon.
     ///
     /// `RowSpelling` makes the ids of stored payments from the result, so the value of a cell must not change.
-    package static func asInVersion0_2(_ cell: UnsafeRawBufferPointer, order: DateOrder?) -> Int64? {
+    package static func readPlain(_ cell: UnsafeRawBufferPointer, order: DateOrder?) -> Int64? {
         guard case .value(let time, _) = read(cell, order: order), !time.hasShortYear,
             time.clock == nil || cell.contains(UInt8(ascii: ":")) || counted(cell) != nil,
             case .offset(let offset) = time.zone ?? .offset(0)

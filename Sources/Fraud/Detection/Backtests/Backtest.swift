@@ -48,7 +48,7 @@ public struct Backtest: Sendable {
     }
 
     /// Counts one payment's verdict; `stored` is the decision of the time. The time must not be before 1970.
-    public mutating func note(
+    public mutating func add(
         _ verdict: BacktestVerdict, stored: Decision, id: String, atMicroseconds: Int64
     ) {
         totals.payments += 1
@@ -65,11 +65,11 @@ public struct Backtest: Sendable {
         if stored != verdict.decision { addExample(id, stored, verdict) }
     }
 
-    public mutating func note(_ assessment: Assessment, stored: Decision, id: String, atMicroseconds: Int64) {
+    public mutating func add(_ assessment: Assessment, stored: Decision, id: String, atMicroseconds: Int64) {
         let verdict = BacktestVerdict(
             decision: assessment.decision, fired: assessment.reasons.map(\.code),
             inShadow: assessment.shadowHits.map(\.rule))
-        note(verdict, stored: stored, id: id, atMicroseconds: atMicroseconds)
+        add(verdict, stored: stored, id: id, atMicroseconds: atMicroseconds)
     }
 
     public var report: BacktestReport {

@@ -78,7 +78,7 @@ public struct BacktestEffects: Sendable {
     /// Compares the candidate's assessment of a payment with the decision of the time, and queues it for its groups.
     ///
     /// - Parameter reasons: the codes of the stored reasons. Only some changed decisions need them.
-    public mutating func note(
+    public mutating func add(
         _ now: Assessment, of event: PaymentEvent, _ then: Past, reasons: () throws -> [String]
     ) rethrows {
         let time = then.atMicroseconds

@@ -124,7 +124,7 @@ public struct AlertBudget: Sendable, Equatable {
     private var isContested: Bool { volume.total(.heldBack) > volume.total(.chosen) }
 
     /// Records a choice that `choose` has made on the leader.
-    public mutating func note(_ choice: AlertChoice, _ turn: Turn) {
+    public mutating func record(_ choice: AlertChoice, _ turn: Turn) {
         adopt(turn.ranking)
         record(choice, turn, rate: rate(turn))
     }
@@ -151,7 +151,7 @@ public struct AlertBudget: Sendable, Equatable {
     }
 
     /// Records a payment that did not compete, for example because a rule decided it or it was blocked.
-    public mutating func note(_ decision: Decision, _ turn: Turn) {
+    public mutating func record(_ decision: Decision, _ turn: Turn) {
         switch decision {
         case .block: count(.blocked, turn)
         case .review: count(.ruled, turn)

@@ -47,7 +47,7 @@ public enum Country {
 
     /// Reads a location strictly: only a code of ISO 3166-1 in capital letters counts. The fingerprints of stored
     /// payments contain the result, so it must not change.
-    package static func ofLocationIn0_1(_ location: String) -> CountryTag {
+    package static func strictlyOfLocation(_ location: String) -> CountryTag {
         var location = location
         return location.withUTF8 { utf8 in
             let part = lastPart(of: utf8)

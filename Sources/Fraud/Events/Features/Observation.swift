@@ -1,4 +1,4 @@
-/// What the profiles know about a payment before it is folded.
+/// What the profiles know about a payment before it is applied.
 public struct Observation: Sendable {
     /// For rules: every attempt counts.
     public let features: FeatureVector

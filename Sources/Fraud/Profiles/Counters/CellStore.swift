@@ -186,7 +186,7 @@ struct CellStore: Sendable {
     mutating func eraseInherited(ofUser user: UInt64, _ records: inout Records) {
         guard ownerKind == .user, inheritedTick >= 0 else { return }
         _ = removeInherited(like: user, mask: Self.customerMask, &records)
-        records.noteErasure(of: key(ofInherited: user))
+        records.recordErasure(of: key(ofInherited: user))
     }
 
     /// Removes the inherited cells whose groups equal this one in the bits of the mask. Returns those that have not

@@ -10,11 +10,11 @@ import Rules
 /// apply it. So a step that is applied twice counts once.
 public struct Filling: Sendable, Equatable {
     /// A position in the order of the payments' times and ids.
-    public struct Place: Sendable, Equatable {
+    public struct Position: Sendable, Equatable {
         public let occurredAtMicroseconds: Int64
         public let id: UInt128
 
-        public static let top = Place(occurredAtMicroseconds: PaymentEvent.occurredAtRange.upperBound, id: .max)
+        public static let top = Position(occurredAtMicroseconds: PaymentEvent.occurredAtRange.upperBound, id: .max)
 
         public init(occurredAtMicroseconds: Int64, id: UInt128) {
             self.occurredAtMicroseconds = occurredAtMicroseconds
@@ -25,7 +25,7 @@ public struct Filling: Sendable, Equatable {
     /// The revision of the change of the registry that added the counter.
     public let revision: UInt64
     /// The payments from this position on are counted.
-    public fileprivate(set) var reached = Place.top
+    public fileprivate(set) var reached = Position.top
     /// The time at which the first step ended. The counter needs its window and its grace before that.
     fileprivate var startMicroseconds: Int64?
 
@@ -36,9 +36,9 @@ public struct Filling: Sendable, Equatable {
 public struct FillStep: Sendable, Equatable {
     public let from: Filling
     /// The oldest payment of the range; nil if the range goes back to the beginning of the history.
-    public let through: Filling.Place?
+    public let through: Filling.Position?
 
-    public init(from: Filling, through: Filling.Place?) {
+    public init(from: Filling, through: Filling.Position?) {
         self.from = from
         self.through = through
     }
@@ -105,7 +105,7 @@ extension Counters {
 }
 
 extension Counters.Entry {
-    fileprivate mutating func advance(through oldest: Filling.Place?) {
+    fileprivate mutating func advance(through oldest: Filling.Position?) {
         guard var next = filling.take(), let oldest else { return }
         let time = oldest.occurredAtMicroseconds
         let start = next.startMicroseconds ?? time
@@ -123,7 +123,7 @@ extension Counters.Entry {
 
 // MARK: - Bytes
 
-extension Filling.Place: ByteCodable {
+extension Filling.Position: ByteCodable {
     public func encode(into writer: inout ByteWriter) { writer.put(occurredAtMicroseconds, id) }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {

@@ -49,7 +49,7 @@ public struct TrialCounters: Sendable {
     }
 
     public func ofTrial(_ all: Counts) -> Counts { Self.select(trialIndexes, of: all) }
-    public func ofTheTime(_ all: Counts) -> Counts { Self.select(pastIndexes, of: all) }
+    public func ofPastRules(_ all: Counts) -> Counts { Self.select(pastIndexes, of: all) }
 
     private static func select(_ indexes: [Int], of all: Counts) -> Counts {
         var counts = Counts()

@@ -18,7 +18,7 @@ public struct Records: Sendable {
     private var sealed: RecordLayer?
     private var fromStore: DecodedRecords
     public var stored: StoredRecords { fromStore.stored }
-    /// The write of the sealed layer, until `settle` has seen it succeed.
+    /// The write of the sealed layer, until `finishWrite` has seen it succeed.
     public private(set) var pendingWrite: RecordWrite?
     /// `ShardSummary.erasures` of each shard.
     private var erasures: [UInt32]
@@ -176,7 +176,7 @@ public struct Records: Sendable {
     }
 
     /// Records that an erasure has changed this record, so that no copy of its shard's past is kept.
-    public mutating func noteErasure(of key: RecordKey) { erasures[key.shard] &+= 1 }
+    public mutating func recordErasure(of key: RecordKey) { erasures[key.shard] &+= 1 }
 
     /// Checks copied records against the summaries of their source, and takes over its counts of erasures. Returns
     /// false, without a change, if the records differ.
@@ -240,7 +240,7 @@ public struct Records: Sendable {
 
     /// Drops the sealed layer once its write has succeeded, and reads from the new view of the store. Call it
     /// regularly.
-    package mutating func settle() {
+    package mutating func finishWrite() {
         guard let written = pendingWrite?.result else { return }
         fromStore = DecodedRecords(written)
         sealed = nil
@@ -250,15 +250,15 @@ public struct Records: Sendable {
     /// Writes all changes to the store on this thread.
     public mutating func flush() throws {
         try pendingWrite?.run()
-        settle()
+        finishWrite()
         seal(share: stored.storage?.share ?? .unlimited)
         try pendingWrite?.run()
-        settle()
+        finishWrite()
     }
 
     /// Keeps a replay within its cache. Call it between events. It also throws if a record could not be read.
     public mutating func flushIfFull() throws {
         try stored.storage?.check()
-        if isFull { try flush() } else { settle() }
+        if isFull { try flush() } else { finishWrite() }
     }
 }

@@ -20,7 +20,7 @@ extension RuleSuggestions {
             var number = -1
             while let item = source.next() {
                 if case .label(let label, _) = item {
-                    replay.take(label)
+                    replay.apply(label)
                     continue
                 }
                 // Other events are judged too, because counters may read their decisions.

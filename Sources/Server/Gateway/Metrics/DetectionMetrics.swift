@@ -60,8 +60,8 @@ final class DetectionMetrics: Sendable {
 
     // MARK: Updated for each scrape
 
-    /// Reads what this node has folded, without asking others. While another request updates the numbers, they keep their
-    /// previous values.
+    /// Reads what this node has applied, without asking others. While another request updates the numbers, they keep
+    /// their previous values.
     func update(from services: LedgerServices, counters: CounterList?) async {
         guard isUpdating.compareExchange(expected: false, desired: true, ordering: .acquiring).exchanged else { return }
         defer { isUpdating.store(false, ordering: .releasing) }

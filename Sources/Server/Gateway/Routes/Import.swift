@@ -98,7 +98,7 @@ private struct ImportLines {
 
     init(parser: TransactionParser, now: Int64) {
         self.parser = parser
-        self.parser.takesCourse = true
+        self.parser.acceptsCourse = true
         self.now = now
     }
 

@@ -63,7 +63,7 @@ actor MembershipManager: NodePart {
             addresses.named(contact, by: applicant, now: .now)
             return await replica.suggest(address, for: applicant)
         }
-        // Version and timeline are known once the earlier terms are folded. The node asks again.
+        // Version and timeline are known once the earlier terms are applied. The node asks again.
         guard leadsWithCurrentState else { return }
         let needed = coordinator.clusterVersion
         guard version >= needed.rawValue else {

@@ -21,7 +21,8 @@ final class StateWatch: NodePart {
 
     init(_ core: NodeCore) { self.core = core }
 
-    /// To be called once a second. A node that can't write stops folding when its cache is full, so it must not lead.
+    /// To be called once a second. A node that can't write stops applying entries when its cache is full, so it must
+    /// not lead.
     func tick() async {
         let store = coordinator.sequencer.recordStore
         var latest = (try? await onOwnThread("state watch") { store?.status() }) ?? StoreStatus()

@@ -69,10 +69,10 @@ struct RecoveredTimeline: Codable {
         guard try !directory.needsConversion(log, clusterID: identity.clusterID) else {
             throw NodeFault.recoveryBeforeConversion
         }
-        let fold = try StateRecovery(configuration, end: end).newestFold(founding: identity.founding)
-        if fold.index < LogIndex(base) {
-            try NodeCore.check(found, against: fold.index, logger)
-            var state = fold.state
+        let newest = try StateRecovery(configuration, end: end).newestState(founding: identity.founding)
+        if newest.index < LogIndex(base) {
+            try NodeCore.check(found, against: newest.index, logger)
+            var state = newest.state
             try foldRest(of: log, into: &state, sealer: Sealer(keys))
             try await moveDatabase(of: configuration, log, state.timeline, keys, logger)
             state.beginRecovery(after: LogIndex(base), timeline: id)

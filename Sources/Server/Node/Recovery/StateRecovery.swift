@@ -9,12 +9,12 @@ import Raft
 
 /// Finds the state with which a node starts, also after its store was found damaged.
 ///
-/// A node can neither judge nor fold without a record, so it restarts as soon as it reads damage. Checkpoints share files
-/// with the store, and may have the same damage. That start therefore reads each checkpoint's records whole before it
-/// uses one. If the log reaches back to none that is sound, the state is lost. The node then only votes and replicates: its
-/// log is whole, and the others may need it for their majority. Once the leader says that they don't, it begins a new life, and
-/// gets the state with a snapshot. Without a checkpoint's head it can't vote, because that has the members. So it begins the new
-/// life at once.
+/// A node can neither judge nor apply entries without a record, so it restarts as soon as it reads damage. Checkpoints
+/// share files with the store, and may have the same damage. That start therefore reads each checkpoint's records whole
+/// before it uses one. If the log reaches back to none that is sound, the state is lost. The node then only votes and
+/// replicates: its log is whole, and the others may need it for their majority. Once the leader says that they don't,
+/// it begins a new life, and gets the state with a snapshot. Without a checkpoint's head it can't vote, because that
+/// has the members. So it begins the new life at once.
 struct StateRecovery {
     private static let isEnding = DispatchSemaphore(value: 1)
 
@@ -41,17 +41,17 @@ struct StateRecovery {
     }
 
     /// From the newest checkpoint that is sound. Damaged ones are set aside.
-    func newestFold(founding: Membership) throws -> CommittedFold {
+    func newestState(founding: Membership) throws -> CommittedState {
         storage.removeLeftovers()
         while true {
             let (checkpoint, damaged) = try LedgerCheckpoint.newest(in: directory.checkpoints, clusterID: clusterID)
             for damage in damaged { setAside(damage) }
             guard let checkpoint else {
-                return CommittedFold(state: storage.emptyState(), term: .zero, membership: founding)
+                return CommittedState(state: storage.emptyState(), term: .zero, membership: founding)
             }
             do {
                 if directory.stateDamage != nil { try readRecords(of: checkpoint) }
-                return CommittedFold(
+                return CommittedState(
                     state: try checkpoint.open(in: directory.checkpoints, storage), term: checkpoint.term,
                     membership: checkpoint.membership)
             } catch FileError.damaged(let path, let reason) {
@@ -76,11 +76,11 @@ struct StateRecovery {
     /// Ends the repair, if this start is one. Returns nil unless the state is lost and other voters can go on.
     ///
     /// - Parameter logBase: the index before the log's first entry.
-    func finish(with fold: CommittedFold, logBase: LogIndex, history: History) throws -> LostState? {
-        guard logBase > fold.index else {
+    func finish(with newest: CommittedState, logBase: LogIndex, history: History) throws -> LostState? {
+        guard logBase > newest.index else {
             guard let damage = directory.stateDamage else { return nil }
             history.record(
-                .content, term: .zero, index: nil, "the state is rebuilt after entry \(fold.index): \(damage)")
+                .content, term: .zero, index: nil, "the state is rebuilt after entry \(newest.index): \(damage)")
             try directory.setStateDamage(nil)
             return nil
         }

@@ -12,12 +12,12 @@ import Synchronization
 /// Revocations of tokens, and four eyes.
 public final class AccessService: LedgerService {
     let coordinator: Coordinator
-    /// From the part of the log that this node had at its start and has not folded again yet.
+    /// From the part of the log that this node had at its start and has not applied again yet.
     private let recalled = Mutex<(revocations: Revocations, index: LogIndex, term: Term)?>(nil)
 
     package init(_ coordinator: Coordinator) { self.coordinator = coordinator }
 
-    /// Lets the revocations in these entries count before they are folded. A node folds what follows its checkpoint
+    /// Lets the revocations in these entries count before they are applied. A node applies what follows its checkpoint
     /// only once it hears a leader, and must not accept meanwhile what it has refused before its start.
     package func recallRevocations(in entries: [LogEntry]) {
         for entry in entries where entry.kind == .command {
@@ -37,7 +37,7 @@ public final class AccessService: LedgerService {
         let isRecalled = recalled.withLock { recalled in
             guard let (revocations, index, term) = recalled else { return false }
             // After a later term's entry, none of the recalled ones is still to come.
-            if coordinator.foldedIndex >= index || coordinator.foldedTerm > term { recalled = nil }
+            if coordinator.stateIndex >= index || coordinator.stateTerm > term { recalled = nil }
             return recalled != nil && revocations.covers(principal)
         }
         return isRecalled || coordinator.known { $0.revocations.covers(principal) }

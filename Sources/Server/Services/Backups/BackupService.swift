@@ -8,11 +8,11 @@ import Raft
 public struct BackupService: LedgerService {
     let coordinator: Coordinator
 
-    /// As this node has folded it. Never waits.
+    /// As this node has applied it. Never waits.
     package var progress: BackupProgress { coordinator.known(\.backups) }
 
-    /// Whether the cluster was restored and not resumed yet. Nil until this node has folded an entry.
-    package var isPaused: Bool? { coordinator.foldedIndex > .zero ? coordinator.known(\.isPaused) : nil }
+    /// Whether the cluster was restored and not resumed yet. Nil until this node has applied an entry.
+    package var isPaused: Bool? { coordinator.stateIndex > .zero ? coordinator.known(\.isPaused) : nil }
 
     /// False if the task is cancelled first. A cluster is never paused again.
     package func waitWhilePaused() async -> Bool {

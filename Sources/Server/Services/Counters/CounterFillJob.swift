@@ -26,7 +26,7 @@ package struct CounterFillJob: LeaderJob {
         }
         guard let order else { return nil }
         let rows = min(context.rowsPerStep, Self.contributionsOfStep / order.counterCount)
-        let applied = max(LogIndex(index), coordinator.foldedIndex)
+        let applied = max(LogIndex(index), coordinator.stateIndex)
         try await coordinator.store.waitUntilApplied(applied, deadline: .now + .seconds(5))
         let (step, payments) = try await coordinator.store.nextStep(of: order, limit: rows, atLeast: applied)
         try await coordinator.change(

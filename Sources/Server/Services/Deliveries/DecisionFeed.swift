@@ -39,7 +39,7 @@ package final class DecisionFeed: Sendable {
         state = Mutex(State(done: index))
     }
 
-    /// Call it only if the node has folded an entry after the last page. After an error, make a new feed.
+    /// Call it only if the node has applied an entry after the last page. After an error, make a new feed.
     package func next() async throws -> Page {
         try await onOwnThread("decisions") { [self] in
             try state.withLock { state in
@@ -53,7 +53,7 @@ package final class DecisionFeed: Sendable {
     /// Nil if the tables must serve.
     private func readLog(_ state: State) throws -> Page? {
         guard state.history == nil,
-            let entries = try? coordinator.foldedEntries(after: state.done, maxBytes: Self.pageBytes),
+            let entries = try? coordinator.appliedEntries(after: state.done, maxBytes: Self.pageBytes),
             let last = entries.last
         else { return nil }
         var decisions: [PlacedDecision] = []

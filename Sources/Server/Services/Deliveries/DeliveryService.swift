@@ -33,7 +33,7 @@ public struct WebhookTarget: Sendable, Equatable {
 public struct DeliveryService: LedgerService {
     let coordinator: Coordinator
 
-    /// True while this node leads and has folded all entries of earlier leaders. Sends the current state first, then
+    /// True while this node leads and has applied all entries of earlier leaders. Sends the current state first, then
     /// every change, and ends with the coordinator.
     public func leadershipChanges() -> AsyncStream<Bool> { coordinator.sequencer.notices.listen() }
 
@@ -115,7 +115,7 @@ public struct DeliveryService: LedgerService {
 
     /// Also finds a webhook that another node has just acknowledged.
     public func webhookTarget(_ name: String) async throws(BackendError) -> WebhookTarget {
-        try await coordinator.folded(.linearizable, deadline: coordinator.requestDeadline)
+        try await coordinator.waitForState(.linearizable, deadline: coordinator.requestDeadline)
         guard let target = try await webhookTargets().first(where: { $0.name == name }) else {
             throw .notFound(what: "webhook \"\(name)\"")
         }
@@ -147,7 +147,7 @@ public struct DeliveryService: LedgerService {
             .putWebhook(
                 name: name, url: url, secret: secret.map { WebhookSecret.seal($0, of: name, sealer) },
                 nextSecret: nextSecret.map { WebhookSecret.seal($0, of: name, sealer) }, isEnabled: isEnabled,
-                from: .end(of: coordinator.foldedIndex), subscription: subscription), of: name, if: precondition,
+                from: .end(of: coordinator.stateIndex), subscription: subscription), of: name, if: precondition,
             author: author)
     }
 

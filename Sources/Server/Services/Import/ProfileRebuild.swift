@@ -140,7 +140,7 @@ final class ProfileRebuild: @unchecked Sendable {
 
     private func apply(_ item: LedgerHistoryItem, of history: LedgerHistory) throws {
         isSound = false
-        try replay.take(item, of: history, charging: &budgets, by: judge)
+        try replay.apply(item, of: history, charging: &budgets, by: judge)
         if case .transaction = item { payments += 1 }
         isSound = true
     }

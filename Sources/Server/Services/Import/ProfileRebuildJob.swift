@@ -86,7 +86,7 @@ package struct ProfileRebuildJob: LeaderJob {
         try await onOwnThread("rebuild") { try rebuild.flush() }
         coordinator.logger.info("the undo has compared the profiles", metadata: ["differing": "\(done.differences)"])
         if done.differences <= Self.recordsBeforeEnd,
-            coordinator.foldedIndex.rawValue <= done.start.rawValue + Self.entriesBeforeEnd, rebuild.isWanted()
+            coordinator.stateIndex.rawValue <= done.start.rawValue + Self.entriesBeforeEnd, rebuild.isWanted()
         {
             try await tryToEnd(rebuild)
         }
@@ -143,7 +143,7 @@ package struct ProfileRebuildJob: LeaderJob {
 
     /// The committed state, once this node's PostgreSQL has its entries.
     private func stateInDatabase() async throws -> LedgerState {
-        let state = try await sequencer.committedFold().state
+        let state = try await sequencer.committedState().state
         try await coordinator.store.waitUntilApplied(state.applied, deadline: .now + .seconds(60))
         return state
     }

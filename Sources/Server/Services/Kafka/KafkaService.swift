@@ -40,7 +40,7 @@ public struct KafkaService: LedgerService {
     public func streams(
         consistency: ReadConsistency, deadlineMilliseconds: Int?
     ) async throws(BackendError) -> StreamOffsets {
-        try await coordinator.folded(
+        try await coordinator.waitForState(
             consistency, deadline: deadlineMilliseconds.map { .now + .milliseconds($0) } ?? coordinator.requestDeadline)
         return try await coordinator.read { state, _ in state.streams }
     }
@@ -83,14 +83,14 @@ public struct KafkaService: LedgerService {
             logIndex: made.index)
     }
 
-    /// The dead letters after `position`, as far as this node has folded the log, in log order. `limit`: 1...100.
+    /// The dead letters after `position`, as far as this node has applied the log, in log order. `limit`: 1...100.
     public func deadLetters(
         after position: EntryPosition, limit: Int
     ) async throws(BackendError) -> Page<DeadLetterView, EntryPosition> {
         try coordinator.checkReads()
         let stored = try await coordinator.relaying {
             try await store.deadLetters(
-                after: position, limit: limit, atLeast: coordinator.foldedIndex, deadline: coordinator.requestDeadline)
+                after: position, limit: limit, atLeast: coordinator.stateIndex, deadline: coordinator.requestDeadline)
         }
         let letters: [DeadLetterView] = try stored.letters.map(view)
         return Page(letters, next: stored.hasMore ? letters.last?.position : nil)

@@ -24,7 +24,7 @@ public struct ModelService: LedgerService {
             models: models, previous: (registry.modelToRollBackTo ?? nil)?.description,
             history: registry.activations.reversed().map { ModelCollection.Activation($0, changes) })
         collection.waiting = registry.waitingModel(by: training)?.description
-        collection.takenBack = registry.takenBack(asOf: time).map { ModelCollection.Activation($0, changes) }
+        collection.takenBack = registry.rollBackByTraining(asOf: time).map { ModelCollection.Activation($0, changes) }
         collection.training = training.map {
             .init(node: $0.node, time: RFC3339.text($0.timeMicroseconds), failed: $0.hasFailed, detail: $0.detail)
         }

@@ -78,7 +78,8 @@ public struct PrivacyService: LedgerService {
         let (held, now, limit) = (try await coordinator.control().privacy.heldUsers, coordinator.clock.now, 10_000)
         let end = ContinuousClock.now + .seconds(1)
         var counts = RetentionCounts()
-        var place = cursor.map { Expiry.Place(occurredAtMicroseconds: $0.occurredAtMicroseconds, id: $0.id) } ?? .start
+        var place =
+            cursor.map { Expiry.Position(occurredAtMicroseconds: $0.occurredAtMicroseconds, id: $0.id) } ?? .start
         if cursor == nil {
             counts.deadLetters = try await coordinator.relaying {
                 try await store.expiredDeadLetters(policy, at: now, limit: .max)
@@ -87,7 +88,7 @@ public struct PrivacyService: LedgerService {
         repeat {
             let query = ExpiryQuery(policy, heldUsers: held, at: now, after: place)
             let scan = try await coordinator.relaying {
-                try await store.scanExpiry(query, limit: limit, atLeast: coordinator.foldedIndex)
+                try await store.scanExpiry(query, limit: limit, atLeast: coordinator.stateIndex)
             }
             guard let last = scan.last else { return counts }
             counts.payments += scan.expired.count

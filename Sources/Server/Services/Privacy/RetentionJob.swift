@@ -35,7 +35,7 @@ package struct RetentionJob: LeaderJob {
         var dropped: TransactionID?
         var hasPartitionsLeft = true
         /// Nil after the end.
-        var place: Expiry.Place? = .start
+        var place: Expiry.Position? = .start
         var deleted = 0
         var isDeleting = false
         /// Rows that payments have earned.
@@ -56,7 +56,7 @@ package struct RetentionJob: LeaderJob {
     package init(_ context: JobContext) {
         self.context = context
         guard let saved = coordinator.known(\.bookmarks.retention) else { return }
-        let place = Expiry.Place(occurredAtMicroseconds: saved.occurredAtMicroseconds, id: Expiry.Place.start.id)
+        let place = Expiry.Position(occurredAtMicroseconds: saved.occurredAtMicroseconds, id: Expiry.Position.start.id)
         pass = Pass(
             policy: saved.policy, holds: Int(saved.holds), day: today, place: place, isDeleting: saved.isDeleting)
     }
@@ -88,7 +88,7 @@ package struct RetentionJob: LeaderJob {
         pass.earnCredit(payments: coordinator.known(\.transactionCount))
         let isEarned = pass.credit >= context.rowsPerStep
         let limit = isEarned ? min(pass.credit, Self.maximumRowsPerStep) : context.rowsPerStep
-        let scan = try await store.scanExpiry(query, limit: limit, atLeast: coordinator.foldedIndex)
+        let scan = try await store.scanExpiry(query, limit: limit, atLeast: coordinator.stateIndex)
         let rows = scan.expired.count + (try await store.expiredDeadLetters(pass.policy, at: now, limit: 1_000))
         if rows > 0 {
             let scope = Expiry.Scope.rows(after: place, through: scan.last ?? place, count: UInt32(rows))
@@ -125,7 +125,7 @@ package struct RetentionJob: LeaderJob {
         let purges = coordinator.known(\.purges)
         guard pass.hasPartitionsLeft, !coordinator.members.contains(where: { purges.report(of: $0).lacksPartitions })
         else { return false }
-        try await store.waitUntilApplied(coordinator.foldedIndex, deadline: .now + Self.dropTimeout)
+        try await store.waitUntilApplied(coordinator.stateIndex, deadline: .now + Self.dropTimeout)
         // If the search for a partition fails, rows are deleted until the next pass or day.
         pass.hasPartitionsLeft = false
         guard let ids = try await store.expiredPartition(query, after: pass.dropped) else { return false }

@@ -35,8 +35,8 @@ public struct BacktestRequest: Sendable, Equatable {
 
 /// Scores stored payments again with other rules. Runs one backtest at a time, on its own thread and connection.
 ///
-/// The backtest folds the whole history with the production code, so each payment is scored with the profiles, lists
-/// and models of its time. Before the period it folds the stored decisions, so the period begins as it did live.
+/// The backtest applies the whole history with the production code, so each payment is scored with the profiles, lists
+/// and models of its time. Before the period it applies the stored decisions, so the period begins as it did live.
 public final class BacktestService: LedgerService {
     private static let kept = 8
     private static let paymentsBetweenReports: UInt64 = 1_000
@@ -198,7 +198,7 @@ public final class BacktestService: LedgerService {
         let lastErasure = erasures.last { $0.payments > 0 }?.timeMicroseconds ?? .min
         let range = (request.fromMicroseconds ?? .min)..<(request.toMicroseconds ?? .max)
         try history.read { item in
-            try replay.take(item, of: history) { moment, replay in
+            try replay.apply(item, of: history) { moment, replay in
                 processed += 1
                 if processed.isMultiple(of: Self.paymentsBetweenReports) {
                     try note(processed)
@@ -227,11 +227,11 @@ public final class BacktestService: LedgerService {
                 let verdict = BacktestVerdict(
                     decision: assessment.decision, fired: codes + further,
                     inShadow: fired.filter { $0.mode == .shadow }.map(\.id))
-                backtest.note(verdict, stored: stored.decision, id: stored.id.description, atMicroseconds: time)
+                backtest.add(verdict, stored: stored.decision, id: stored.id.description, atMicroseconds: time)
                 let past = BacktestEffects.Past(
                     id: stored.id.rawValue, atMicroseconds: time, decision: stored.decision, score: stored.score,
                     rules: rulesThen)
-                try effects.note(assessment, of: moment.event, past) { try history.reasonCodes(of: stored.id) }
+                try effects.add(assessment, of: moment.event, past) { try history.reasonCodes(of: stored.id) }
                 return assessment.ruling
             }
         }

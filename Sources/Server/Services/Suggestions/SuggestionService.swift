@@ -101,7 +101,7 @@ public final class SuggestionService: LedgerService {
                 today: try history.registry().valueLists)
             replay.expect(erasures)
             try history.read(through: extent.last) { item in
-                try replay.take(item, of: history) { moment, _ in
+                try replay.apply(item, of: history) { moment, _ in
                     done += 1
                     if done.isMultiple(of: 1_000) { try report() }
                     let stored = moment.transaction

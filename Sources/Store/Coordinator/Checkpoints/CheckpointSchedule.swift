@@ -13,7 +13,7 @@ package struct CheckpointSchedule {
         self.bytesBetween = bytesBetween
     }
 
-    package mutating func noteFolded(bytes: Int) { self.bytes += bytes }
+    package mutating func addApplied(bytes: Int) { self.bytes += bytes }
 
     func isFull(newestBytes: Int) -> Bool { bytes >= max(bytesBetween, newestBytes) }
 

@@ -68,9 +68,9 @@ package final class CheckpointWriter: Sendable {
     /// copy of the state.
     ///
     /// After a failed write the older checkpoint remains, so the log is kept and a restart applies more of it.
-    package func write(_ committed: CommittedFold) {
+    package func write(_ committed: CommittedState) {
         // The copy is released once it is encoded. While it is held, the ledger copies every profile that it changes.
-        let held = Monitor<CommittedFold?>(committed)
+        let held = Monitor<CommittedState?>(committed)
         inBackground("checkpoint failed") { [self] in
             if let checkpoint = try held.withLock({ try prepare($0.take()!) }) { try writeNow(checkpoint) }
         }
@@ -93,7 +93,7 @@ package final class CheckpointWriter: Sendable {
 
     /// Saves the state's records and encodes its checkpoint. Returns nil if the newest checkpoint on disk is at least
     /// as new.
-    private func prepare(_ committed: consuming CommittedFold) throws -> LedgerCheckpoint? {
+    private func prepare(_ committed: consuming CommittedState) throws -> LedgerCheckpoint? {
         guard committed.index > newestIndex else { return nil }
         return try LedgerCheckpoint(
             savingRecordsOf: &committed.state, in: directory, clusterID: clusterID, term: committed.term,

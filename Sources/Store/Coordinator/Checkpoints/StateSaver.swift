@@ -41,7 +41,7 @@ struct StateSaver {
     /// `write` now. Whatever is due while the writer is busy remains due.
     mutating func advance(_ state: inout LedgerState, isUrgent: Bool) -> Bool {
         let isIdle = writer.isIdle
-        state.records.settle()
+        state.records.finishWrite()
         if state.records.pendingWrite == nil { paceCompactions(of: state) }
         if isUrgent || isCheckpointWanted || state.records.isHalfFull { state.records.pendingWrite?.hurry() }
         guard isIdle else {
@@ -76,7 +76,7 @@ struct StateSaver {
         writer.isIdle && (isCheckpointWanted || schedule.isFull(newestBytes: writer.newestBytes))
     }
 
-    func write(_ checkpoint: CommittedFold) { writer.write(checkpoint) }
+    func write(_ checkpoint: CommittedState) { writer.write(checkpoint) }
 
     /// Whether `advance` must be called again soon, even if nothing else happens.
     func isBusy(with state: LedgerState) -> Bool {

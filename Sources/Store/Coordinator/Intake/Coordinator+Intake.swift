@@ -23,7 +23,7 @@ extension Coordinator {
     /// Passes payments through the `Intake`, and counts what it finds.
     public func prepare(_ payments: inout [SubmittedTransaction], for purpose: IntakePurpose) async throws(BackendError)
     {
-        if purpose != .live { try await folded(.linearizable, deadline: requestDeadline) }
+        if purpose != .live { try await waitForState(.linearizable, deadline: requestDeadline) }
         // Only a payment with a standard placeholder depends on the founding. Other payments do not wait for the state,
         // which on a new node takes as long as its snapshot.
         if !isFounded, payments.contains(where: \.hasStandardPlaceholder) { try await waitForFounding() }

@@ -18,7 +18,7 @@ public struct TransactionParser: Sendable {
 
     public let maxDocumentBytes: Int
     /// Whether a document may have the member `course`, as a line of an import does.
-    public var takesCourse = false
+    public var acceptsCourse = false
     /// The parser consults the placeholders only for an IP address, a country or a channel that is not valid. `Intake`
     /// removes all other placeholders.
     private let placeholders: @Sendable () -> Placeholders
@@ -40,7 +40,7 @@ public struct TransactionParser: Sendable {
     ) throws(TransactionParserError) -> SubmittedTransaction {
         guard document.count <= maxDocumentBytes else { throw .tooLarge(limit: maxDocumentBytes) }
         return try JSONEncoding.withUTF8(document) { document throws(TransactionParserError) in
-            var scan = DocumentScan(document.assumingMemoryBound(to: UInt8.self), takesCourse: takesCourse)
+            var scan = DocumentScan(document.assumingMemoryBound(to: UInt8.self), acceptsCourse: acceptsCourse)
             do throws(JSONSyntaxError) {
                 try scan.run()
             } catch {
@@ -81,12 +81,12 @@ private struct DocumentScan {
     private var faults: [InvalidField] = []
     /// Faults of unknown and repeated fields.
     private var strayFaults: [InvalidField] = []
-    private let takesCourse: Bool
+    private let acceptsCourse: Bool
     private var hasSeenCourse = false
     private var course = Course.wentThrough
 
-    init(_ bytes: UnsafeBufferPointer<UInt8>, takesCourse: Bool) {
-        self.takesCourse = takesCourse
+    init(_ bytes: UnsafeBufferPointer<UInt8>, acceptsCourse: Bool) {
+        self.acceptsCourse = acceptsCourse
         self.bytes = bytes
         cursor = JSONCursor(bytes)
     }
@@ -122,7 +122,7 @@ private struct DocumentScan {
         let isEmptyCollection = cursor.skipEmptyCollection()
         let value = isEmptyCollection ? .null : try cursor.value()
         guard let field else {
-            if takesCourse, string(key) == "course" { return readCourse(value) }
+            if acceptsCourse, string(key) == "course" { return readCourse(value) }
             addStrayFault(string(key), "is not a field of a transaction; put your own data into \"fields\"")
             return
         }

@@ -161,7 +161,7 @@ package final class RecentPayments: Sendable {
         guard let (page, position) = find(label.id, in: pages) else { return }
         let time = label.labelledAtMicroseconds
         pages[page].payments[position].verdict = label.verdict
-        pages[page].payments[position].sources.note(label.verdict, source: label.source, at: time)
+        pages[page].payments[position].sources.record(label.verdict, source: label.source, at: time)
         pages[page].payments[position].labelledAtMicroseconds = time
     }
 

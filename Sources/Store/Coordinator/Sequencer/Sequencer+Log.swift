@@ -21,7 +21,7 @@ extension Sequencer {
             for entry in entries {
                 try apply(entry)
                 lastApplied = entry.index
-                foldedTerm = entry.term
+                stateTerm = entry.term
             }
             if lastApplied < committed { try publish() }
         }
@@ -30,7 +30,7 @@ extension Sequencer {
     }
 
     private func apply(_ entry: LogEntry) throws {
-        saver.schedule.noteFolded(bytes: entry.payload.count)
+        saver.schedule.addApplied(bytes: entry.payload.count)
         switch entry.kind {
         case .command: try applyCommand(entry)
         case .membership:
@@ -75,12 +75,12 @@ extension Sequencer {
     }
 
     private func computeDigest(at index: LogIndex) {
-        digests.compute(committedFold.state, at: index, usesThreads: usesThreads)
+        digests.compute(committedState.state, at: index, usesThreads: usesThreads)
     }
 
     private func recordCommit(_ command: Command, at index: LogIndex) {
-        database.backgroundShare.noteDecisions(ofRequests: command.liveRequestCount)
-        database.backgroundShare.noteBatches(ofPayments: command.batchedPaymentCount)
+        database.backgroundShare.countDecisions(ofRequests: command.liveRequestCount)
+        database.backgroundShare.countBatches(ofPayments: command.batchedPaymentCount)
         database.expect(rows: command.rowCount, isAwaited: command.isAwaited, at: index)
         recentPayments.apply(command)
         lag.add(rows: command.rowCount, at: index)
@@ -101,12 +101,12 @@ extension Sequencer {
             consensus.upgradeLog(to: control.clusterVersion)
         }
         publishedTime.store(state.timeMicroseconds, ordering: .relaxed)
-        publishedTerm.store(foldedTerm.rawValue, ordering: .releasing)
+        publishedTerm.store(stateTerm.rawValue, ordering: .releasing)
         publishedIndex.store(lastApplied.rawValue, ordering: .releasing)
     }
 
     func saveIfDue(isUrgent: Bool = false) {
-        if saver.advance(&state, isUrgent: isUrgent) { saver.write(committedFold) }
+        if saver.advance(&state, isUrgent: isUrgent) { saver.write(committedState) }
         publishRecords()
         updateWriteWait(isWaiting: state.records.isFull)
     }
@@ -136,28 +136,28 @@ extension Sequencer {
     }
 
     /// A copy of the state at the last committed entry, with all speculations undone.
-    package var committedFold: CommittedFold {
+    package var committedState: CommittedState {
         var committed = state
         for speculation in speculations.reversed() {
             if let undo = speculation.undo { committed.undo(undo) }
         }
-        return CommittedFold(state: committed, term: foldedTerm, membership: membership)
+        return CommittedState(state: committed, term: stateTerm, membership: membership)
     }
 
-    package func replaceFold(by snapshot: CommittedFold) throws {
+    package func replaceState(by snapshot: CommittedState) throws {
         guard case .follower = leadership else { throw SequencerError.leads }
         precondition(speculations.isEmpty, "a follower has no uncommitted changes")
         guard snapshot.index > lastApplied else { return }
         state = snapshot.state
         recentPayments.removeAll()
         lastApplied = snapshot.index
-        foldedTerm = snapshot.term
+        stateTerm = snapshot.term
         membership = snapshot.membership
         committed = max(committed, lastApplied)
         publishRecords()
         lag.forget(through: lastApplied)
         saver.restart(after: lastApplied)
-        logger.info("fold replaced by a snapshot's", metadata: ["index": "\(lastApplied)", "term": "\(foldedTerm)"])
+        logger.info("state replaced by a snapshot's", metadata: ["index": "\(lastApplied)", "term": "\(stateTerm)"])
         try publish()
     }
 

@@ -87,7 +87,7 @@ extension Sequencer {
     /// Applies a change that the leader makes by itself, such as an expiry. It needs no approval by a second person.
     private func applyOwnChange<Kind: Change>(
         _ change: Kind, as author: String = "redoubt"
-    ) throws -> Taken<EncodedOutcome> {
+    ) throws -> StateUpdate<EncodedOutcome> {
         try state.propose(change, by: leaderView(), author: author, nowMicroseconds: now)
             .map { EncodedOutcome($0, of: Kind.self) }
     }
@@ -130,7 +130,7 @@ extension Sequencer {
             replicate(update, .change(update.outcome), of: [next], term: term)
         case .audit(let batch):
             replicate(state.proposeAudit(batch, nowMicroseconds: now), .nothing, of: [queue.removeFirst()], term: term)
-        case .answer: replicate(Taken(()), .nothing, of: [queue.removeFirst()], term: term)
+        case .answer: replicate(StateUpdate(()), .nothing, of: [queue.removeFirst()], term: term)
         case .numbered: preconditionFailure("the number is removed when it is submitted")
         case .verification(let id):
             queue.removeFirst()
@@ -138,7 +138,8 @@ extension Sequencer {
             // to forget.
             let time = state.timeMicroseconds
             let command = Command.verify(timeMicroseconds: time, id: id)
-            onTake?(Take(proposal: next.proposal, outcome: .nothing, command: command, timeMicroseconds: time))
+            onProposedUpdate?(
+                ProposedUpdate(proposal: next.proposal, outcome: .nothing, command: command, timeMicroseconds: time))
             appendToLog(command, as: command.encode(), undo: nil, replies: [(next.reply, .nothing)], term: term)
         }
     }
@@ -146,8 +147,8 @@ extension Sequencer {
     /// Gives a repeated request its first answer, or refuses it if its key was used for other content.
     private func answer(_ next: QueuedProposal, with first: Answer, at index: LogIndex?, term: Term) {
         guard first.request.fingerprint == next.request?.fingerprint else { return next.reply(.refused(.keyReused)) }
-        onTake?(
-            Take(
+        onProposedUpdate?(
+            ProposedUpdate(
                 proposal: next.proposal, outcome: .repeated(first), command: nil,
                 timeMicroseconds: max(now, state.timeMicroseconds), requests: [(next.request ?? first.request, nil)]))
         guard let index else {
@@ -160,7 +161,7 @@ extension Sequencer {
 
     /// Appends the update to the log, and answers the proposals when it is committed.
     func replicate<Outcome>(
-        _ update: Taken<Outcome>, _ outcome: ProposalOutcome, of proposals: [QueuedProposal], term: Term
+        _ update: StateUpdate<Outcome>, _ outcome: ProposalOutcome, of proposals: [QueuedProposal], term: Term
     ) {
         replicate(update, outcome, of: proposals, replies: replies(to: proposals, outcome), term: term)
     }
@@ -168,7 +169,7 @@ extension Sequencer {
     /// Appends an update that may close alerts. The reviews that close them follow as a second entry, and the answers
     /// wait for that one.
     func replicate<Outcome>(
-        _ update: Taken<Outcome>, _ outcome: ProposalOutcome, of proposals: [QueuedProposal],
+        _ update: StateUpdate<Outcome>, _ outcome: ProposalOutcome, of proposals: [QueuedProposal],
         closing: [ProposedReview], known: KnownPayments, term: Term
     ) throws(LedgerError) {
         guard !closing.isEmpty else { return replicate(update, outcome, of: proposals, term: term) }
@@ -188,7 +189,8 @@ extension Sequencer {
     /// - Returns: false if the entry is too large. The update is then undone.
     @discardableResult
     private func replicate<Outcome>(
-        _ update: Taken<Outcome>, _ outcome: ProposalOutcome, of proposals: [QueuedProposal], as own: Proposal? = nil,
+        _ update: StateUpdate<Outcome>, _ outcome: ProposalOutcome, of proposals: [QueuedProposal],
+        as own: Proposal? = nil,
         replies: [(reply: Reply, outcome: ProposalOutcome)], term: Term
     ) -> Bool {
         let requests = proposals.indices.compactMap { index in
@@ -214,8 +216,8 @@ extension Sequencer {
             refuseOrSeparate(proposals)
             return false
         }
-        onTake?(
-            Take(
+        onProposedUpdate?(
+            ProposedUpdate(
                 proposal: own ?? .joined(proposals.map(\.proposal)), outcome: outcome, command: update.command,
                 timeMicroseconds: max(now, state.timeMicroseconds), requests: requests))
         if let command = update.command, let undo = update.undo {
@@ -306,7 +308,7 @@ extension LedgerError {
     var group: Int? {
         switch self {
         case .sealedBody(let group, _, _), .malformedBody(let group, _, _): group
-        case .outOfOrder, .repeatedID, .streamOutOfPlace, .timeWentBack, .impossibleChange, .sealingKey,
+        case .outOfOrder, .repeatedID, .streamOutOfOrder, .timeWentBack, .impossibleChange, .sealingKey,
             .needsConversion:
             nil
         }

@@ -192,7 +192,7 @@ package final class Sequencer: @unchecked Sendable {
     var leadership = LeadershipState.follower
     /// The last committed entry that `state` has applied or confirmed.
     var lastApplied: LogIndex
-    package internal(set) var foldedTerm: Term
+    package internal(set) var stateTerm: Term
     var membership: Membership
     /// The highest index that is known to be committed. The state lags behind it while its cache is full.
     var committed: LogIndex
@@ -202,7 +202,7 @@ package final class Sequencer: @unchecked Sendable {
     /// The cluster's time for the entry that is being made.
     var now: Int64 = 0
     /// Called for everything that the leader applies ahead of its commit. The simulator checks its model with it.
-    package var onTake: ((Take) -> Void)?
+    package var onProposedUpdate: ((ProposedUpdate) -> Void)?
     /// The change that this node proposes first if it comes to lead a new cluster. It must be set before `start`.
     package var founding = VersionChange(to: .latest, timeline: .random())
     /// The number of the newest speculation. It only rises, and identifies an entry before it has an index.
@@ -219,7 +219,7 @@ package final class Sequencer: @unchecked Sendable {
     /// - Parameter onFailure: called when the sequencer can't continue. The node must end.
     package init(
         consensus: any Consensus, database: any LedgerDatabase, sealer: Sealer, blindIndex: BlindIndex,
-        checkpoints: any Checkpoints, fold initial: CommittedFold, limits: Limits, clock: ClusterClock = ClusterClock(),
+        checkpoints: any Checkpoints, initial: CommittedState, limits: Limits, clock: ClusterClock = ClusterClock(),
         logger: Logger, onFailure: @escaping @Sendable (any Error) -> Void
     ) {
         self.consensus = consensus
@@ -236,7 +236,7 @@ package final class Sequencer: @unchecked Sendable {
         publishedIndex = Atomic(initial.index.rawValue)
         publishedTerm = Atomic(initial.term.rawValue)
         published = Mutex(initial.state.control)
-        foldedTerm = initial.term
+        stateTerm = initial.term
         membership = initial.membership
         committed = initial.index
         judge = Judge(blindIndex: blindIndex, onFault: { [logger] fault in logger.critical("\(fault)") })
@@ -250,7 +250,7 @@ package final class Sequencer: @unchecked Sendable {
 
     // MARK: - From other threads
 
-    package var foldedIndex: LogIndex { LogIndex(publishedIndex.load(ordering: .acquiring)) }
+    package var stateIndex: LogIndex { LogIndex(publishedIndex.load(ordering: .acquiring)) }
     /// The version that all nodes keep to, as far as this one has applied the log.
     package var clusterVersion: ClusterVersion {
         ClusterVersion(rawValue: version.load(ordering: .acquiring)) ?? .initial
@@ -326,13 +326,13 @@ package final class Sequencer: @unchecked Sendable {
     /// snapshot's index. Later ones are applied as usual.
     ///
     /// Throws `SequencerError.leads` on the leader and changes nothing.
-    package func install(_ snapshot: CommittedFold) async throws {
-        try await call { try $0.replaceFold(by: snapshot) }
+    package func install(_ snapshot: CommittedState) async throws {
+        try await call { try $0.replaceState(by: snapshot) }
     }
 
     /// Returns a copy of the state at the last committed entry that it has applied.
-    package func committedFold() async throws -> CommittedFold {
-        try await call { $0.committedFold }
+    package func committedState() async throws -> CommittedState {
+        try await call { $0.committedState }
     }
 
     /// How much of the log a restart would apply again.

@@ -107,7 +107,7 @@ package protocol Checkpoints: Sendable {
     var isIdle: Bool { get }
     var newestBytes: Int { get }
     /// Writes a checkpoint. The caller must have sealed the state's changed records.
-    func write(_ committed: CommittedFold)
+    func write(_ committed: CommittedState)
     /// Makes room in memory between two checkpoints. A write that has failed comes again.
     func write(_ records: RecordWrite)
 }
@@ -115,7 +115,7 @@ package protocol Checkpoints: Sendable {
 extension CheckpointWriter: Checkpoints {}
 
 /// What the leader has made of a proposal, before it is known whether its entry will be committed.
-package struct Take: Sendable {
+package struct ProposedUpdate: Sendable {
     /// All proposals of the entry, joined into one.
     package let proposal: Proposal
     package let outcome: ProposalOutcome

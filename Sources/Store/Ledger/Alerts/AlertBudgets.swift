@@ -32,7 +32,7 @@ public struct AlertBudgets: Sendable, Equatable {
     }
 
     /// Records the leader's choice for one payment of a replay.
-    package mutating func note(
+    package mutating func record(
         _ event: PaymentEvent, _ ruling: Ruling, _ scores: RecordScores, by models: JudgingModels, _ terms: AlertTerms
     ) {
         adopt(models)
@@ -40,9 +40,13 @@ public struct AlertBudgets: Sendable, Equatable {
     }
 
     private mutating func record(_ ruling: Ruling, _ scores: RecordScores, _ turn: AlertBudget.Turn) {
-        if let choice = scores.choice { active.note(choice, turn) } else { active.note(ruling.decisionForAlerts, turn) }
+        if let choice = scores.choice {
+            active.record(choice, turn)
+        } else {
+            active.record(ruling.decisionForAlerts, turn)
+        }
         guard let scores = scores.shadow else { return }
-        if let choice = scores.choice { shadow.note(choice, turn) } else { shadow.note(scores.decision, turn) }
+        if let choice = scores.choice { shadow.record(choice, turn) } else { shadow.record(scores.decision, turn) }
     }
 }
 

@@ -7,7 +7,7 @@ extension LedgerState {
     /// the payments whose alerts are confirmed or dismissed. `known` and errors are as in `proposeLabels`.
     public mutating func proposeReviews(
         _ reviews: [ProposedReview], known: KnownPayments, nowMicroseconds: Int64, sealer: Sealer
-    ) throws(LedgerError) -> Taken<[ReviewOutcome]> {
+    ) throws(LedgerError) -> StateUpdate<[ReviewOutcome]> {
         let time = max(nowMicroseconds, timeMicroseconds)
         var known = completing(known)
         var outcomes: [ReviewOutcome] = []
@@ -20,10 +20,10 @@ extension LedgerState {
             known.payments[new.id]?.alert = new.standing
             newReviews.append(new)
         }
-        guard !newReviews.isEmpty else { return Taken(outcomes) }
+        guard !newReviews.isEmpty else { return StateUpdate(outcomes) }
         let labels = try open(newReviews.compactMap(\.label), at: time, sealer)
         let undo = applyAhead(at: time) { state, mark in state.apply(newReviews, labels, at: time, mark) }
-        return Taken(.reviews(timeMicroseconds: time, newReviews), outcomes, undo)
+        return StateUpdate(.reviews(timeMicroseconds: time, newReviews), outcomes, undo)
     }
 
     /// Returns the answer to a review, and what the log must hold for it, if anything.

@@ -156,12 +156,12 @@ public struct AuditBlock: Sendable, Equatable {
 
 extension LedgerState {
     /// Appends the records to the audit log, unless it has them already.
-    public mutating func proposeAudit(_ batch: AuditBatch, nowMicroseconds: Int64) -> Taken<Void> {
+    public mutating func proposeAudit(_ batch: AuditBatch, nowMicroseconds: Int64) -> StateUpdate<Void> {
         let time = max(nowMicroseconds, timeMicroseconds)
         let block = AuditBlock(batch, after: control.audit)
         var audit = control.audit
-        guard audit.append(block) else { return Taken(()) }
+        guard audit.append(block) else { return StateUpdate(()) }
         let undo = applyAhead(at: time) { state, _ in state.control.audit = audit }
-        return Taken(.audit(timeMicroseconds: time, block), (), undo)
+        return StateUpdate(.audit(timeMicroseconds: time, block), (), undo)
     }
 }

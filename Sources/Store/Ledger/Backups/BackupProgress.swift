@@ -42,7 +42,7 @@ public struct BackupProgress: Sendable, Equatable {
     public var expectsEarlierBackups: Bool { successes[.log] != nil && wantedIndex == 0 }
 
     /// Applies a note. Positions and indexes only rise, so a note that comes late moves nothing back.
-    public mutating func make(_ note: BackupNote, timeMicroseconds: Int64) {
+    public mutating func apply(_ note: BackupNote, timeMicroseconds: Int64) {
         switch note {
         case .shipped(let position):
             if let log, (position.chain, position.last) <= (log.chain, log.last) { return }
@@ -62,7 +62,7 @@ public struct BackupProgress: Sendable, Equatable {
             failures[job] = nil
         case .completed(let job, let chain, let index, let time, let lacksWitness):
             guard index > successes[job]?.index ?? 0 else { return }
-            make(.succeeded(job, chain: chain, index: index), timeMicroseconds: time)
+            apply(.succeeded(job, chain: chain, index: index), timeMicroseconds: time)
             guard job == .full else { return }
             unconfirmedSinceMicroseconds = lacksWitness ? min(time, unconfirmedSinceMicroseconds ?? time) : nil
         case .failed(let job, let reason): failures[job] = reason
@@ -135,7 +135,7 @@ extension BackupNote: ListedChange {
     public func apply(to state: inout ControlState, _ entry: ChangeEntry) -> ChangeEffect {
         let backupsBefore = state.backups
         let wasPaused = state.isPaused
-        state.backups.make(self, timeMicroseconds: entry.timeMicroseconds)
+        state.backups.apply(self, timeMicroseconds: entry.timeMicroseconds)
         if self == .resumed { state.isPaused = false }
         return state.backups == backupsBefore && state.isPaused == wasPaused ? .unchanged : .changed
     }

@@ -141,13 +141,13 @@ extension LedgerState {
     /// On the leader, adds the answer to the entry that was just proposed, or makes an entry for it. The request must
     /// have no `firstAnswer`.
     public mutating func propose<Outcome>(
-        _ answer: Answer, with proposal: Taken<Outcome>, nowMicroseconds: Int64
-    ) -> Taken<Outcome> {
+        _ answer: Answer, with proposal: StateUpdate<Outcome>, nowMicroseconds: Int64
+    ) -> StateUpdate<Outcome> {
         var undo = proposal.undo ?? applyAhead(at: max(nowMicroseconds, timeMicroseconds)) { _, _ in }
         let kind = kind(of: answer, after: proposal.command)
         undo.answers.append((kind, remember(answer, as: kind, at: nil)))
         pending[pending.count - 1].requests.append((kind, answer.request.value))
-        return Taken(proposal.command ?? .answer(timeMicroseconds: timeMicroseconds), proposal.outcome, undo)
+        return StateUpdate(proposal.command ?? .answer(timeMicroseconds: timeMicroseconds), proposal.outcome, undo)
     }
 
     mutating func remember(_ answer: Answer, as kind: Answers.Kind, at index: LogIndex?) -> [Answers.Kept] {

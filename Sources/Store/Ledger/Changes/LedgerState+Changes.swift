@@ -12,19 +12,19 @@ extension LedgerState {
     /// Throws, and changes nothing, if the sealer has just lost a key.
     public mutating func propose<Kind: Change>(
         _ proposed: Kind, by leader: LeaderView, author: String, nowMicroseconds: Int64
-    ) throws(SecurityError) -> Taken<Kind.Outcome> {
+    ) throws(SecurityError) -> StateUpdate<Kind.Outcome> {
         precondition(Command.isValid(author: author), "an author's name is bounded")
         precondition(ControlState.kinds.contains { $0 == Kind.self }, "other nodes can read only the listed kinds")
         let time = max(nowMicroseconds, timeMicroseconds)
         var change = proposed
-        if let outcome = change.prepare(for: control, by: leader) { return Taken(outcome) }
-        if let outcome = change.reconcile(with: self) { return Taken(outcome) }
+        if let outcome = change.prepare(for: control, by: leader) { return StateUpdate(outcome) }
+        if let outcome = change.reconcile(with: self) { return StateUpdate(outcome) }
         var changed = control
         let outcome = try change.apply(
             to: &changed, ChangeEntry(author: author, timeMicroseconds: time, sealer: leader.sealer))
-        guard outcome.effect == .changed else { return Taken(outcome) }
+        guard outcome.effect == .changed else { return StateUpdate(outcome) }
         let undo = applyAhead(at: time) { state, _ in state.apply(change, resulting: changed) }
-        return Taken(
+        return StateUpdate(
             .change(timeMicroseconds: time, author: author, change.effectivePart(given: outcome)), outcome, undo)
     }
 
@@ -32,10 +32,10 @@ extension LedgerState {
     /// becomes a request.
     public mutating func proposeAny(
         _ change: some Change, by leader: LeaderView, author: String, nowMicroseconds now: Int64
-    ) throws(SecurityError) -> Taken<EncodedOutcome> {
+    ) throws(SecurityError) -> StateUpdate<EncodedOutcome> {
         if let basis = leader.precondition?.basis, var allowance = change as? RegistryChange {
             if let outcome = leaveOutOvertakenCustomers(of: &allowance, basis) {
-                return Taken(EncodedOutcome(outcome, of: RegistryChange.self))
+                return StateUpdate(EncodedOutcome(outcome, of: RegistryChange.self))
             }
             // From here on, erasures and labels find the allowance or its request.
             let unconditional = LeaderView(sealer: leader.sealer, members: leader.members, mayExpire: leader.mayExpire)

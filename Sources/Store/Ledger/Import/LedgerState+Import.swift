@@ -35,7 +35,7 @@ extension LedgerState {
     public mutating func proposeImport(
         _ batch: ProposedImport, deleted: Set<TransactionID> = [], stored: KnownPayments,
         nowMicroseconds: Int64, sealer: Sealer, judge: Judge
-    ) throws(LedgerError) -> Taken<ImportOutcome> {
+    ) throws(LedgerError) -> StateUpdate<ImportOutcome> {
         let time = max(nowMicroseconds, timeMicroseconds)
         judge.adopt(control.registry)
         prefetch(batch.records.lazy.map(\.indexed))
@@ -55,7 +55,7 @@ extension LedgerState {
         }
         var outcome = draft.outcome
         guard outcome.reused.isEmpty, !draft.records.isEmpty || !draft.entry.reports.isEmpty else {
-            return Taken(outcome)
+            return StateUpdate(outcome)
         }
         outcome.payments = draft.records.count
         outcome.labels = draft.entry.reports.count
@@ -69,7 +69,7 @@ extension LedgerState {
         }
         let entry = LedgerImport(
             records: decided.records, labels: importedLabels, models: judge.models, name: batch.name)
-        return Taken(.import(timeMicroseconds: time, entry), outcome, undo)
+        return StateUpdate(.import(timeMicroseconds: time, entry), outcome, undo)
     }
 }
 

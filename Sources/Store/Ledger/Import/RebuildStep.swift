@@ -74,7 +74,7 @@ public struct RebuildStep: Change {
         // These sums can't separate the import's part from the rest, so they begin again.
         state.ruleHits = RuleHits()
         state.reports = ModelReports()
-        state.reports.keep(state.registry)
+        state.reports.reconcile(with: state.registry)
         state.watches.restart(at: end.hasPayments ? entry.timeMicroseconds + 1 : 0)
         return .changed
     }

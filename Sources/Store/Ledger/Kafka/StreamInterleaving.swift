@@ -38,7 +38,7 @@ extension ProposedGroup {
     public var deadLetterCount: Int { origins.reduce(0) { $0 + $1.deadLetters.count } }
 
     /// Where each record of a stream comes from: an index of `origins`, and the offset there.
-    public var places: [(origin: Int, offset: Int64)] {
+    public var recordOffsets: [(origin: Int, offset: Int64)] {
         guard let interleaving else { return stream?.offsets.map { (0, $0) } ?? [] }
         var offsets = origins.map { $0.offsets[...] }
         return interleaving.order.map { (Int($0), offsets[Int($0)].removeFirst()) }

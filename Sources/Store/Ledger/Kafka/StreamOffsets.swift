@@ -32,7 +32,7 @@ public enum StreamRefusal: Error, Sendable, Equatable, CustomStringConvertible {
         switch self {
         case .offsetConflict(let next): "the ledger goes on at offset \(next)"
         case .streamChanged(let clusterID, let next):
-            "the ledger has taken the stream of cluster \"\(clusterID)\" up to offset \(next)"
+            "the ledger has applied the stream of cluster \"\(clusterID)\" up to offset \(next)"
         case .tooManyStreams(let limit): "\(limit) partitions are known, which is the limit"
         }
     }

@@ -123,7 +123,7 @@ public struct ResealStep: Sendable, Equatable {
         case payments, reviews, deadLetters, changes, amendments
     }
 
-    public struct Place: Sendable, Equatable {
+    public struct Position: Sendable, Equatable {
         public let table: Table
         /// The row's primary key as one number.
         public let row: UInt128
@@ -131,13 +131,13 @@ public struct ResealStep: Sendable, Equatable {
 
     public let key: KeyID
     public let earlierKeys: [KeyID]
-    public let first: Place
+    public let first: Position
     /// The last row, in the same table.
     public let last: UInt128
     /// The number of rows in the range that have an earlier key.
     public let rows: UInt32
 
-    public init(key: KeyID, earlierKeys: [KeyID], first: Place, last: UInt128, rows: UInt32) {
+    public init(key: KeyID, earlierKeys: [KeyID], first: Position, last: UInt128, rows: UInt32) {
         self.key = key
         self.earlierKeys = earlierKeys
         self.first = first
@@ -146,14 +146,14 @@ public struct ResealStep: Sendable, Equatable {
     }
 
     /// Where the following step begins; nil after the last table.
-    func next(in version: ClusterVersion) -> Place? {
-        guard last == .max else { return Place(table: first.table, row: last + 1) }
+    func next(in version: ClusterVersion) -> Position? {
+        guard last == .max else { return Position(table: first.table, row: last + 1) }
         if first.table == .changes, !version.hasAmendments { return nil }
-        return Table(rawValue: first.table.rawValue + 1).map { Place(table: $0, row: 0) }
+        return Table(rawValue: first.table.rawValue + 1).map { Position(table: $0, row: 0) }
     }
 }
 
-extension ResealStep.Place: ByteCodable {
+extension ResealStep.Position: ByteCodable {
     public static let minimumByteCount = 17
 
     public func encode(into writer: inout ByteWriter) { writer.put(table, row) }

@@ -18,7 +18,7 @@ public struct KeyRotation: Sendable, Equatable {
     public let earlierKeys: [KeyID]
     public let startMicroseconds: Int64
     /// Where resealing goes on; nil after the last table.
-    public internal(set) var next: ResealStep.Place? = ResealStep.Place(table: .payments, row: 0)
+    public internal(set) var next: ResealStep.Position? = ResealStep.Position(table: .payments, row: 0)
     /// The number of rows that are resealed so far.
     public internal(set) var rows: UInt64 = 0
     public internal(set) var end: End?

@@ -29,7 +29,7 @@ public struct Resealer {
         reseal(sealed, id.withBigEndianBytes(Array.init))
     }
 
-    package func note(_ sealed: [UInt8], of number: UInt128) -> [UInt8] {
+    package func reviewNote(_ sealed: [UInt8], of number: UInt128) -> [UInt8] {
         reseal(sealed, withUnsafeBytes(of: number.bigEndian, Array.init))
     }
 

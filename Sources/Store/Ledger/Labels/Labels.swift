@@ -93,7 +93,7 @@ public struct LedgerLabel: Sendable, Equatable {
     public let source: String
     public let labelledAtMicroseconds: Int64
     public let judged: JudgedPayment
-    /// The payment's body, sealed as in `LedgerRecord`. It is empty in the labels of `LedgerState.keeping`.
+    /// The payment's body, sealed as in `LedgerRecord`. It is empty in the labels of `LedgerState.labelsPreserving`.
     public let body: [UInt8]
     /// See `Decision.course`. It is stored only if there is no verdict, and read only if there is no `progress`.
     public let course: Decision

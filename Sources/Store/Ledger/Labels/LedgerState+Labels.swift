@@ -19,7 +19,7 @@ extension LedgerState {
     /// of a payment cannot be opened or understood, and the state is then as before.
     public mutating func proposeLabels(
         _ labels: [ProposedLabel], known: KnownPayments, nowMicroseconds: Int64, sealer: Sealer
-    ) throws(LedgerError) -> Taken<[LabelOutcome]> {
+    ) throws(LedgerError) -> StateUpdate<[LabelOutcome]> {
         let time = max(nowMicroseconds, timeMicroseconds)
         var draft = ReportDraft(known, in: self, at: time, sealer: sealer)
         var outcomes: [LabelOutcome] = []
@@ -29,10 +29,10 @@ extension LedgerState {
             outcomes.append(outcome)
             newLabels += new
         }
-        guard !newLabels.isEmpty else { return Taken(outcomes) }
+        guard !newLabels.isEmpty else { return StateUpdate(outcomes) }
 
         let undo = applyAhead(at: time) { state, mark in state.apply(newLabels, at: time, mark) }
-        return Taken(.labels(timeMicroseconds: time, newLabels.map(\.label)), outcomes, undo)
+        return StateUpdate(.labels(timeMicroseconds: time, newLabels.map(\.label)), outcomes, undo)
     }
 
     /// Returns the answer to a label, and the labels that the log must hold for it, which may be none.
@@ -53,10 +53,10 @@ extension LedgerState {
                 // A later time is worth storing, because a label with the other verdict may come that is dated between
                 // the two.
                 guard isDated, label.labelledAtMicroseconds > latest.labelledAtMicroseconds else {
-                    return (.unchanged, keeping(label, beneath: latest, payment, at: time))
+                    return (.unchanged, labelsPreserving(label, beneath: latest, payment, at: time))
                 }
             } else if isDated, label.labelledAtMicroseconds < latest.labelledAtMicroseconds {
-                return (.outdated, keeping(label, beneath: latest, payment, at: time))
+                return (.outdated, labelsPreserving(label, beneath: latest, payment, at: time))
             }
         }
         let new = LedgerLabel(
@@ -88,7 +88,7 @@ extension LedgerState {
         for opened in labels {
             if let event = opened.event {
                 if event.isNews {
-                    profiles.fold(event)
+                    profiles.apply(event)
                     profiles.count(event)
                 }
                 let label = opened.label
@@ -98,7 +98,7 @@ extension LedgerState {
             }
             remember(opened.label, mark)
             insertNumber(of: opened.label, at: time)
-            control.reports.note(opened.label)
+            control.reports.count(opened.label)
         }
     }
 }

@@ -24,7 +24,7 @@ package struct LabelSources: Sendable, Equatable {
     /// Compares bytes, as PostgreSQL does.
     package static func isAnalyst(_ source: String) -> Bool { source.utf8.starts(with: verdictPrefix.utf8) }
 
-    package mutating func note(_ verdict: Verdict?, source: String, at time: Int64) {
+    package mutating func record(_ verdict: Verdict?, source: String, at time: Int64) {
         newest = source
         if !Self.isAnalyst(source) { report = Report(verdict: verdict, source: source, time: time) }
     }
@@ -60,7 +60,7 @@ extension LedgerState {
     /// Keeps a report that changes nothing while an analyst's verdict counts. Returns two labels without an effect: the
     /// report, and the verdict again, because the newest label is the one that counts. They have no bodies, so that
     /// the entry stays within its limit.
-    func keeping(_ label: ProposedLabel, beneath latest: LatestLabel, _ payment: KnownPayment, at time: Int64)
+    func labelsPreserving(_ label: ProposedLabel, beneath latest: LatestLabel, _ payment: KnownPayment, at time: Int64)
         -> [LedgerLabel]
     {
         guard !LabelSources.isAnalyst(label.source),

@@ -3,7 +3,7 @@ extension DetectionRegistry {
     private static let rollBackReportMicroseconds = 7 * ModelWatch.dayMicroseconds
 
     /// The training's rollback within the last week, unless a person has changed the active model since.
-    package func takenBack(asOf time: Int64) -> ModelActivation? {
+    package func rollBackByTraining(asOf time: Int64) -> ModelActivation? {
         activations.reversed().filter { $0.role == .active }.prefix { $0.mark.author == TrainingNote.author }
             .first { $0.isRollBack && time - $0.mark.timeMicroseconds < Self.rollBackReportMicroseconds }
     }

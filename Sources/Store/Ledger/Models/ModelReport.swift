@@ -136,7 +136,7 @@ struct ModelReports: Sendable, Equatable {
 
     subscript(model: ModelID) -> ModelReport? { reports[model] }
 
-    mutating func note(_ records: some Sequence<LedgerRecord>, _ models: JudgingModels) {
+    mutating func count(_ records: some Sequence<LedgerRecord>, _ models: JudgingModels) {
         if let id = models.active {
             update(id) { report in
                 for record in records { if let scores = record.scores.model { report.addScore(scores.probability) } }
@@ -149,7 +149,7 @@ struct ModelReports: Sendable, Equatable {
         }
     }
 
-    mutating func note(_ label: LedgerLabel) {
+    mutating func count(_ label: LedgerLabel) {
         guard label.verdict != label.previous else { return }
         let judged = label.judged
         for (model, isFlagged) in [(judged.model, judged.isFlagged), (judged.shadowModel, judged.isFlaggedByShadow)] {
@@ -166,7 +166,7 @@ struct ModelReports: Sendable, Equatable {
     }
 
     /// Follows a change of the registry, and leaves exactly one report for each stored model.
-    mutating func keep(_ registry: DetectionRegistry) {
+    mutating func reconcile(with registry: DetectionRegistry) {
         reports = reports.filter { id, _ in registry.model(id) != nil }
         for model in registry.models where reports[model.id] == nil { reports[model.id] = ModelReport() }
     }

@@ -14,7 +14,7 @@ extension LedgerState {
     public mutating func proposeOutcomes(
         _ reports: [OutcomeReport], known: KnownPayments, nowMicroseconds: Int64,
         sealer: Sealer
-    ) throws(LedgerError) -> Taken<[ReportResult]> {
+    ) throws(LedgerError) -> StateUpdate<[ReportResult]> {
         let time = max(nowMicroseconds, timeMicroseconds)
         var draft = ReportDraft(known, in: self, at: time, sealer: sealer)
         var results: [ReportResult] = []
@@ -24,10 +24,10 @@ extension LedgerState {
             results.append(result)
             if let new { newOutcomes.append(new) }
         }
-        guard !newOutcomes.isEmpty else { return Taken(results) }
+        guard !newOutcomes.isEmpty else { return StateUpdate(results) }
 
         let undo = applyAhead(at: time) { state, mark in state.apply(newOutcomes, mark) }
-        return Taken(.outcomes(timeMicroseconds: time, newOutcomes.map(\.outcome)), results, undo)
+        return StateUpdate(.outcomes(timeMicroseconds: time, newOutcomes.map(\.outcome)), results, undo)
     }
 
     func open(_ outcomes: [LedgerOutcome], at time: Int64, _ sealer: Sealer) throws(LedgerError) -> [OpenedOutcome] {
@@ -40,7 +40,7 @@ extension LedgerState {
     /// Applies an entry of outcomes.
     mutating func apply(_ outcomes: [OpenedOutcome], _ mark: EntryMark) {
         for opened in outcomes {
-            profiles.fold(opened.event)
+            profiles.apply(opened.event)
             control.watches.count(opened.event, opened.outcome.predictions)
             remember(opened.outcome, mark)
             insertReference(of: opened.outcome, opened.event)

@@ -141,7 +141,7 @@ struct Admission {
         var fates: [RecordFate] = []
         fates.reserveCapacity(group.records.count)
         var reused = 0
-        for (record, (origin, offset)) in zip(group.records, group.places) {
+        for (record, (origin, offset)) in zip(group.records, group.recordOffsets) {
             let fate = offset < erased[origin][record.userKey] ?? 0 ? .erased : admit(record, state)
             fates.append(fate)
             guard fate.isReuse else { continue }

@@ -23,7 +23,7 @@ struct RecordedDecisions: Decisions {
     let models: JudgingModels
 
     func add(_ planned: PlannedEvent, at position: Int, of entry: OpenedPayments, to state: inout LedgerState) {
-        state.profiles.fold(planned.event, records[position].token, records[position].ruling)
+        state.profiles.apply(planned.event, records[position].token, records[position].ruling)
         state.profiles.count(planned, records[position].ruling)
     }
 

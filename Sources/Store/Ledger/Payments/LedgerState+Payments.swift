@@ -24,12 +24,12 @@ extension LedgerState {
     public mutating func propose(
         _ groups: [ProposedGroup], known: KnownPayments = KnownPayments(), nowMicroseconds: Int64, sealer: Sealer,
         judge: Judge
-    ) throws(LedgerError) -> Taken<[GroupOutcome]> {
+    ) throws(LedgerError) -> StateUpdate<[GroupOutcome]> {
         let time = max(nowMicroseconds, timeMicroseconds)
         judge.adopt(control.registry)
         prefetchPayments(of: groups)
         let admission = try Admission(groups, known: known, in: self, at: time, sealer: sealer, judge: judge)
-        guard admission.hasChanges else { return Taken(admission.outcomes(with: [], [])) }
+        guard admission.hasChanges else { return StateUpdate(admission.outcomes(with: [], [])) }
 
         var scoring = Scoring(admission.records, by: judge, at: time, mode: control.registry.observing.mode)
         scoring.outOfOrder = admission.outOfOrder
@@ -43,7 +43,8 @@ extension LedgerState {
         }
         undo.opened = admission.entry.bodies
         let outcomes = admission.outcomes(with: scoring.judged, records)
-        return Taken(.transactions(timeMicroseconds: time, groups: newGroups, models: judge.models), outcomes, undo)
+        return StateUpdate(
+            .transactions(timeMicroseconds: time, groups: newGroups, models: judge.models), outcomes, undo)
     }
 
     /// Applies an entry of payments or of an import. Returns its payments and reports as the log holds them.
@@ -80,7 +81,7 @@ extension LedgerState {
             decisions.add(planned[position - plannedFrom], at: position, of: entry, to: &self)
         }
         let records = decisions.finish(entry, in: &self)
-        control.reports.note(records, decisions.models)
+        control.reports.count(records, decisions.models)
         control.watches.count(records, entry.events, by: decisions.models, at: time)
         control.countHits(of: records)
         if !entry.isImport { control.activity?.count(records, at: time) }

@@ -20,7 +20,7 @@ public struct OpenedBodies: Sendable {
     }
 
     /// Returns the range of the payment's body in `bytes`, or nil unless the payment has this position in the entry.
-    package func place(of id: TransactionID, at position: Int) -> Range<Int>? {
+    package func range(of id: TransactionID, at position: Int) -> Range<Int>? {
         guard position < ends.count, ends[position].id == id else { return nil }
         return (position == 0 ? 0 : ends[position - 1].offset)..<ends[position].offset
     }
@@ -55,7 +55,7 @@ package final class BodyHandover: Sendable {
     }
 
     /// Removes and returns the bodies of this entry. It also drops those of earlier entries.
-    package func take(at index: LogIndex) -> OpenedBodies? {
+    package func removeBodies(at index: LogIndex) -> OpenedBodies? {
         content.withLock { content in
             content.asked = index
             let found = content.entries.first { $0.index == index }

@@ -58,7 +58,7 @@ extension LedgerState {
         var streams = control.streams
         for case let range? in groups.lazy.map(\.source) {
             if let refusal = streams.refusal(of: range) {
-                throw .streamOutOfPlace(index: index, partition: range.partition, refusal)
+                throw .streamOutOfOrder(index: index, partition: range.partition, refusal)
             }
             streams.advance(range)
         }

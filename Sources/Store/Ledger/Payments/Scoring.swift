@@ -22,7 +22,7 @@ struct Scoring: Decisions {
 
     // These three belong to the staged payments, and `judgeStaged` empties them.
     private var ownTimes: [Int64] = []
-    private var pendingUpdates = Lessons()
+    private var pendingUpdates = PendingUpdates()
     private var undecided = UndecidedEvents()
 
     /// Whether a report came since the last payment. A label may end an allowance, so the judge must adopt the registry
@@ -60,7 +60,7 @@ struct Scoring: Decisions {
             marked.counts.isOutOfOrder = true
             judge.stage(event, marked, history: history)
         }
-        state.profiles.foldAttempt(event, token, &pendingUpdates)
+        state.profiles.applyAttempt(event, token, &pendingUpdates)
         tokens.append(token)
         if let ownTime = entry.ownTime(ofPaymentAt: position) { ownTimes.append(ownTime) }
         undecided.append(planned, in: state.profiles.counters)
@@ -97,7 +97,7 @@ struct Scoring: Decisions {
         let terms = state.control.registry.alertTerms(at: time, ownTimes: ownTimes)
         let latest = judge.judgeStaged(&state.control.budgets, terms, mode: mode)
         let rulings = latest.map(\.decision.ruling)
-        state.profiles.learn(&pendingUpdates, rulings)
+        state.profiles.applyDecisions(&pendingUpdates, rulings)
         undecided.count(rulings, in: &state.profiles)
         judged += latest
         ownTimes = []

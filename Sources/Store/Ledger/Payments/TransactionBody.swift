@@ -199,7 +199,7 @@ public enum TransactionBody {
         if let given = transaction.country, given != .unknown, !Country.mayBe(given, at: transaction.location) {
             return body
         }
-        let country = Country.ofLocationIn0_1(transaction.location)
+        let country = Country.strictlyOfLocation(transaction.location)
         let low = UInt8(truncatingIfNeeded: country.rawValue)
         let high = UInt8(country.rawValue >> 8)
         guard body[Offset.country] != low || body[Offset.country + 1] != high else { return body }

@@ -89,7 +89,7 @@ public struct RecordSweep: Change {
         guard isErased else { return }
         // A customer's ids and references are in many shards, which a backup would all have to write again.
         if !payment.hasShortKey {
-            records.noteErasure(of: key)
+            records.recordErasure(of: key)
         } else if key.kind == .key {
             records.eraseReference(key)
         }

@@ -36,11 +36,11 @@ public struct RetentionPolicy: Sendable, Equatable {
 /// Deletes the payments of a range that have expired at the entry's time.
 public struct Expiry: Sendable, Equatable {
     /// A position among the payments, which are ordered by their time of occurrence and then by their id.
-    public struct Place: Sendable, Equatable {
+    public struct Position: Sendable, Equatable {
         public let occurredAtMicroseconds: Int64
         public let id: TransactionID
 
-        public static let start = Place(occurredAtMicroseconds: -1, id: TransactionID(rawValue: 0))
+        public static let start = Position(occurredAtMicroseconds: -1, id: TransactionID(rawValue: 0))
 
         public init(occurredAtMicroseconds: Int64, id: TransactionID) {
             self.occurredAtMicroseconds = occurredAtMicroseconds
@@ -52,7 +52,7 @@ public struct Expiry: Sendable, Equatable {
         /// A few payments, and some dead letters.
         ///
         /// - Parameter count: the number of rows that the leader has counted.
-        case rows(after: Place, through: Place, count: UInt32)
+        case rows(after: Position, through: Position, count: UInt32)
         /// The ids of one of the leader's partitions.
         case partition(ClosedRange<TransactionID>)
     }
@@ -86,8 +86,8 @@ extension Expiry.Scope: ByteCodable {
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
         switch try Tag(from: &reader) {
         case .rows:
-            func readPosition() throws(MalformedBytes) -> Expiry.Place {
-                Expiry.Place(occurredAtMicroseconds: try reader.read(), id: try TransactionID(from: &reader))
+            func readPosition() throws(MalformedBytes) -> Expiry.Position {
+                Expiry.Position(occurredAtMicroseconds: try reader.read(), id: try TransactionID(from: &reader))
             }
             self = .rows(after: try readPosition(), through: try readPosition(), count: try reader.read())
         case .partition:

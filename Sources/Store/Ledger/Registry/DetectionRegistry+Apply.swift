@@ -154,7 +154,7 @@ public struct SettledChanges: Sendable, Equatable {
         revisions.lastIndex(of: revision).map { indexes[$0] }
     }
 
-    mutating func note(_ revision: UInt64, at index: LogIndex) {
+    mutating func record(_ revision: UInt64, at index: LogIndex) {
         revisions.append(revision)
         indexes.append(index)
         if revisions.count > Self.kept {

@@ -113,7 +113,7 @@ extension RegistryChange: Change {
     public func apply(to state: inout ControlState, _ entry: ChangeEntry) -> RegistryOutcome {
         let outcome = state.registry.apply(self, author: entry.author, timeMicroseconds: entry.timeMicroseconds)
         // Drop the figures of models that are gone, and the budgets if the limit is gone.
-        state.reports.keep(state.registry)
+        state.reports.reconcile(with: state.registry)
         state.watches.reconcile(with: state.registry, state.reports, at: entry.timeMicroseconds)
         if state.registry.alertLimit == nil { state.budgets = AlertBudgets() }
         if case .undoImport(let name, let through, _) = self { state.beginUndo(ofImport: name, through: through) }

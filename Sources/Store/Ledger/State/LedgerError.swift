@@ -13,7 +13,7 @@ public enum LedgerError: Error, Equatable, Sendable, CustomStringConvertible {
     case repeatedID(index: LogIndex, id: TransactionID)
     /// An entry holds a range of a stream that does not fit the stream's offsets. Only a faulty leader makes such an
     /// entry.
-    case streamOutOfPlace(index: LogIndex, partition: StreamPartition, StreamRefusal)
+    case streamOutOfOrder(index: LogIndex, partition: StreamPartition, StreamRefusal)
     /// An entry's time is less than that of the entry before.
     case timeWentBack(index: LogIndex)
     /// An entry holds a change that can't be made here, though the leader made it.
@@ -29,8 +29,8 @@ public enum LedgerError: Error, Equatable, Sendable, CustomStringConvertible {
         case .malformedBody(let group, let id, let reason): "group \(group), \(id): \(reason)"
         case .outOfOrder(let index, let applied): "entry \(index) cannot follow entry \(applied)"
         case .repeatedID(let index, let id): "entry \(index) brings \(id) a second time"
-        case .streamOutOfPlace(let index, let partition, let refusal):
-            "entry \(index) holds a stretch of \(partition) that does not fit: \(refusal)"
+        case .streamOutOfOrder(let index, let partition, let refusal):
+            "entry \(index) holds a batch of \(partition) that does not fit: \(refusal)"
         case .needsConversion(let index): "entry \(index) can't be applied without a conversion"
         case .timeWentBack(let index): "entry \(index) is older than the entry before it"
         case .sealingKey(let index, let cause): "entry \(index) changes the sealing key: \(cause)"

@@ -68,7 +68,7 @@ extension LedgerState {
             let entry = ChangeEntry(author: author, timeMicroseconds: time, sealer: sealer)
             let changed = try controlState(after: change, entry, at: index)
             let revision = changed.registry.revision
-            if revision != control.registry.revision { changes.note(revision, at: index) }
+            if revision != control.registry.revision { changes.record(revision, at: index) }
             apply(change, resulting: changed)
         case .audit(_, let block):
             guard control.audit.append(block) else { throw .impossibleChange(index: index) }

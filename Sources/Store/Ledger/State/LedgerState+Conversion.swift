@@ -21,7 +21,7 @@ extension LedgerState {
         records.clock = timeMicroseconds
         control.budgets = budgets
         // A restore from an earlier full backup would convert again, without the payments that were deleted since.
-        control.backups.make(.wanted(index: applied.rawValue), timeMicroseconds: timeMicroseconds)
+        control.backups.apply(.wanted(index: applied.rawValue), timeMicroseconds: timeMicroseconds)
         adoptCounters()
     }
 }

@@ -45,7 +45,7 @@ extension LedgerState {
         verdicts.settle(oldest.ordinal, at: index)
         standings.settle(oldest.ordinal, at: index)
         outcomes.settle(oldest.ordinal, at: index)
-        if let revision = oldest.revision { changes.note(revision, at: index) }
+        if let revision = oldest.revision { changes.record(revision, at: index) }
         for (kind, number) in oldest.requests { self[answers: kind].settle(number, at: index) }
         if pending.isEmpty { records.releaseSavepoints() }
         applied = index

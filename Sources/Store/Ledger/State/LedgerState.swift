@@ -69,7 +69,7 @@ public struct LedgerState: Sendable {
     public subscript<Part>(dynamicMember part: KeyPath<ControlState, Part>) -> Part { control[keyPath: part] }
 
     /// For each bounded map, a mark that changes when the map rotates its generations.
-    package var memoryTurns: [(memory: String, mark: UInt128?)] {
+    package var mapRotations: [(memory: String, mark: UInt128?)] {
         [("labels", verdicts.map.turnMark), ("alerts", standings.map.turnMark), ("outcomes", outcomes.map.turnMark)]
     }
 }

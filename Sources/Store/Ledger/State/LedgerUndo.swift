@@ -15,7 +15,7 @@ public struct LedgerUndo: Sendable {
 }
 
 /// The result of a leader's `propose`, `proposeLabels` and the like.
-public struct Taken<Outcome: Sendable>: Sendable {
+public struct StateUpdate<Outcome: Sendable>: Sendable {
     /// The command to append to the log. It is nil if nothing was new, and the state is then as before.
     public let command: Command?
     /// The answer. It may be given only when the command is committed, and every entry before it.
@@ -32,7 +32,7 @@ public struct Taken<Outcome: Sendable>: Sendable {
     /// Makes the result for a request that has brought nothing new.
     package init(_ outcome: Outcome) { self.init(nil, outcome, nil) }
 
-    package func map<Other>(_ transform: (Outcome) -> Other) -> Taken<Other> {
+    package func map<Other>(_ transform: (Outcome) -> Other) -> StateUpdate<Other> {
         .init(command, transform(outcome), undo)
     }
 }

@@ -41,7 +41,7 @@ extension KnownPayments {
     /// Makes the label the newest one of its payment.
     mutating func record(_ label: LedgerLabel) {
         payments[label.id]?.verdict = label.verdict
-        payments[label.id]?.sources.note(label.verdict, source: label.source, at: label.labelledAtMicroseconds)
+        payments[label.id]?.sources.record(label.verdict, source: label.source, at: label.labelledAtMicroseconds)
         labelledAtMicroseconds[label.id] = label.labelledAtMicroseconds
     }
 
@@ -99,7 +99,7 @@ extension LedgerState {
     mutating func remember(_ label: LedgerLabel, _ mark: EntryMark) {
         let time = label.labelledAtMicroseconds
         var sources = current(verdicts[label.id])?.value.sources ?? LabelSources()
-        sources.note(label.verdict, source: label.source, at: time)
+        sources.record(label.verdict, source: label.source, at: time)
         let value = RecentLabel(verdict: label.verdict, sources: sources)
         let recent = Recent(value: value, deletions: control.privacy.deletions, labelledAtMicroseconds: time)
         verdicts.set(label.id, recent, mark)

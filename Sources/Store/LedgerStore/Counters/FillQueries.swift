@@ -55,7 +55,7 @@ extension LedgerStore {
                 OFFSET \(older.place(.int8(Int64(limit - 1)))) LIMIT 1
                 """, older.parameters)
             let end = try last.mapRows { row throws(PostgresError) in
-                Filling.Place(occurredAtMicroseconds: try last.timestamp(row, 0), id: try last.uuid(row, 1))
+                Filling.Position(occurredAtMicroseconds: try last.timestamp(row, 0), id: try last.uuid(row, 1))
             }
             let step = FillStep(from: order.filling, through: end.first)
             return ((step, try connection.payments(of: step)), applied)
@@ -64,7 +64,7 @@ extension LedgerStore {
 }
 
 extension FilteredQuery {
-    fileprivate init(before place: Filling.Place) {
+    fileprivate init(before place: Filling.Position) {
         self.init()
         add("(occurred_at, id) <", .timestamp(place.occurredAtMicroseconds), .uuid(place.id))
     }

@@ -61,7 +61,8 @@ extension PostgresConnection {
         try removeCopies(parameters)
         try query("DELETE FROM labels WHERE transaction_id = ANY($1) AND log_index = $2", parameters)
         // A replay takes back `previous` before it counts a label, so it must name a label that is still there. The two
-        // rows of `LedgerState.keeping` share an entry, and stay without an effect if their verdict is still there.
+        // rows of `LedgerState.labelsPreserving` share an entry, and stay without an effect if their verdict is still
+        // there.
         try query(
             """
             UPDATE labels n SET previous = c.previous FROM (

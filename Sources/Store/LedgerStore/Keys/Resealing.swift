@@ -24,7 +24,7 @@ extension ResealStep.Table {
         }
     }
 
-    /// The columns of `ResealStep.Place.row`.
+    /// The columns of `ResealStep.Position.row`.
     fileprivate var key: String {
         switch self {
         case .payments: "id"
@@ -77,7 +77,7 @@ extension ResealStep.Table {
 extension LedgerStore {
     /// The step from `first` on that reseals up to `rows` rows. It passes ten times as many that have the new key.
     public func resealStep(
-        of rotation: KeyRotation, from first: ResealStep.Place, rows: Int, atLeast: LogIndex,
+        of rotation: KeyRotation, from first: ResealStep.Position, rows: Int, atLeast: LogIndex,
         deadline: ContinuousClock.Instant
     ) async throws -> ResealStep {
         let table = first.table
@@ -163,7 +163,7 @@ extension PostgresConnection {
             places.append(try rows.text(row, 0))
             switch table {
             case .payments, .amendments: values.append(resealer.body(sealed, of: try rows.id(row, 2)))
-            case .reviews: values.append(resealer.note(sealed, of: try rows.uuid(row, 2)))
+            case .reviews: values.append(resealer.reviewNote(sealed, of: try rows.uuid(row, 2)))
             case .changes: values.append(try RegistryChange(stored: sealed).resealed(by: resealer).encoded)
             case .deadLetters:
                 values.append(

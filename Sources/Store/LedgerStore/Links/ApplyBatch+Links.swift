@@ -22,7 +22,7 @@ extension ApplyBatch {
         var sums = NewPaymentSums()
         for entry in entries {
             var (position, alertPosition): (Int32, Int32) = (0, 0)
-            let opened = reader.handover.take(at: entry.index)
+            let opened = reader.handover.removeBodies(at: entry.index)
             for group in entry.groups {
                 for record in group.records {
                     if way == .copy || present[record.id] == entry.index {

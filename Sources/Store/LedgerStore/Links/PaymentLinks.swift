@@ -69,11 +69,11 @@ struct LinkReader: Sendable {
         return try read(id, body) { try Self.decode($0, of: id, blindIndex) }
     }
 
-    /// The same for the payment at this position of an entry whose bodies the fold may have opened.
+    /// The same for the payment at this position of an entry whose bodies the ledger may have opened.
     mutating func payment(
         _ id: TransactionID, _ body: [UInt8], at position: Int, among opened: OpenedBodies?
     ) throws(PostgresError) -> (keys: LinkKeys, event: PaymentEvent) {
-        guard let opened, let place = opened.place(of: id, at: position) else { return try payment(id, body) }
+        guard let opened, let place = opened.range(of: id, at: position) else { return try payment(id, body) }
         do {
             return try opened.bytes[place].withUnsafeBytes { try Self.decode($0, of: id, blindIndex) }
         } catch {

@@ -302,7 +302,7 @@ extension LedgerStore {
                 payment.ruling = try result.ruling(row, 4)
                 payment.outcome = try result.outcome(row, 14, of: id)
                 if !result.isNull(row, 17) {
-                    try payment.sources.note(
+                    try payment.sources.record(
                         result.optional(row, 16, result.verdict), source: result.text(row, 17),
                         at: result.timestamp(row, 18))
                 }

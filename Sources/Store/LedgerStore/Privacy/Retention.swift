@@ -9,10 +9,10 @@ public struct ExpiryQuery: Sendable {
     private let policy: RetentionPolicy
     let heldUsers: Set<UInt64>
     private let timeMicroseconds: Int64
-    let after: Expiry.Place
+    let after: Expiry.Position
 
     public init(
-        _ policy: RetentionPolicy, heldUsers: [UInt64], at timeMicroseconds: Int64, after: Expiry.Place = .start
+        _ policy: RetentionPolicy, heldUsers: [UInt64], at timeMicroseconds: Int64, after: Expiry.Position = .start
     ) {
         self.policy = policy
         self.heldUsers = Set(heldUsers)
@@ -32,7 +32,7 @@ public struct ExpiryScan: Sendable {
     public fileprivate(set) var keptByVerdict = 0
     public fileprivate(set) var keptByHold = 0
     /// The last payment of the range; nil if it has none.
-    public fileprivate(set) var last: Expiry.Place?
+    public fileprivate(set) var last: Expiry.Position?
 }
 
 extension LedgerStore {
@@ -61,7 +61,7 @@ private let oldestDeadLetters =
 
 extension PostgresConnection {
     fileprivate func scanExpiry(
-        _ wanted: ExpiryQuery, after: Expiry.Place, through: Expiry.Place? = nil, limit: Int = .max
+        _ wanted: ExpiryQuery, after: Expiry.Position, through: Expiry.Position? = nil, limit: Int = .max
     ) throws(PostgresError) -> ExpiryScan {
         var range = FilteredQuery()
         range.add("occurred_at <", .timestamp(wanted.cutoff(for: nil)))
@@ -80,7 +80,7 @@ extension PostgresConnection {
             """, range.parameters)
         var scan = ExpiryScan()
         for row in 0..<rows.rowCount {
-            let place = Expiry.Place(occurredAtMicroseconds: try rows.timestamp(row, 0), id: try rows.id(row, 1))
+            let place = Expiry.Position(occurredAtMicroseconds: try rows.timestamp(row, 0), id: try rows.id(row, 1))
             scan.last = place
             if place.occurredAtMicroseconds >= wanted.cutoff(for: try rows.optional(row, 3, rows.verdict)) {
                 scan.keptByVerdict += 1
@@ -108,7 +108,8 @@ extension PostgresConnection {
         return deleted
     }
 
-    private func expire(after: Expiry.Place, through: Expiry.Place, _ wanted: ExpiryQuery) throws(PostgresError) -> Int
+    private func expire(after: Expiry.Position, through: Expiry.Position, _ wanted: ExpiryQuery) throws(PostgresError)
+        -> Int
     {
         let deleted = try deletePayments(try scanExpiry(wanted, after: after, through: through).expired)
         // A block of links is stale when the range has passed its last payment.

@@ -68,7 +68,7 @@ extension TrialPayments {
             }
             replay.settle(encounter, as: payment.ruling)
             guard let verdict = payment.verdict else { continue }
-            replay.take(
+            replay.apply(
                 LabelEvent(
                     payment: event, verdict: verdict, labelledAtMicroseconds: event.occurredAtMicroseconds,
                     ruling: payment.ruling))

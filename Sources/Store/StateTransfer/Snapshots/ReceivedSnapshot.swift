@@ -29,7 +29,7 @@ struct ReceivedSnapshot: TransferPart {
     /// everything in the snapshot already.
     func replaceTables(by rows: SnapshotRows) async throws -> State? {
         // The log may already be compacted beyond the snapshot. Falling back to the snapshot would leave a gap.
-        if coordinator.foldedIndex >= header.index, store.flushedIndex >= header.appliedIndex { return nil }
+        if coordinator.stateIndex >= header.index, store.flushedIndex >= header.appliedIndex { return nil }
         let decoded = Mutex<LedgerState?>(nil)
         let snapshot = try await store.installSnapshot(path: path, rows: rows) { snapshot in
             let ledger =
@@ -38,12 +38,12 @@ struct ReceivedSnapshot: TransferPart {
                     decoding: snapshot.checkpoint.state, configuration: coordinator.capacities,
                     records: Records(in: coordinator.options.storage?.makeRecordStorage()))
             guard ledger.applied == snapshot.header.index else {
-                throw FileError.damaged(path: path, reason: "its fold is at entry \(ledger.applied)")
+                throw FileError.damaged(path: path, reason: "its state is at entry \(ledger.applied)")
             }
             store.follow(ledger.timeline, at: ledger.applied)
             decoded.withLock { $0 = ledger }
         }
-        guard let ledger = decoded.withLock({ $0.take() }) else { preconditionFailure("accepted without a fold") }
+        guard let ledger = decoded.withLock({ $0.take() }) else { preconditionFailure("accepted without a state") }
         return State(checkpoint: snapshot.checkpoint, ledger: ledger)
     }
 
@@ -51,6 +51,6 @@ struct ReceivedSnapshot: TransferPart {
     func adopt(_ state: State) async throws {
         try await coordinator.checkpoints.replace(by: state.checkpoint)
         try await coordinator.sequencer.install(
-            CommittedFold(state: state.ledger, term: header.term, membership: header.membership))
+            CommittedState(state: state.ledger, term: header.term, membership: header.membership))
     }
 }

@@ -14,7 +14,7 @@ import Synchronization
 ///
 /// 1. `begin` writes the note, after a `RecordReceiver` has made the state's records durable. From now on PostgreSQL may
 ///    be ahead of the log.
-/// 2. An `InstallMethod` replaces the content of PostgreSQL, the checkpoint and the fold.
+/// 2. An `InstallMethod` replaces the content of PostgreSQL, the checkpoint and the state.
 /// 3. Consensus resets the log to begin after the snapshot. Once it has committed the snapshot's index, `committed`
 ///    removes the note and the file.
 ///

@@ -46,7 +46,7 @@ final class LogShipper: NodePart {
     func look(isLeading: Bool) -> Bool {
         guard let position = coordinator.backups.progress.log else { return isLeading }
         if isForked(position) { return isLeading }
-        let (now, committed) = (coordinator.clock.now, coordinator.foldedIndex)
+        let (now, committed) = (coordinator.clock.now, coordinator.stateIndex)
         // An entry's time may lie in the future, and the clock may jump while the entry waits.
         func instant(of time: Int64?) -> ContinuousClock.Instant { .now - .microseconds(max(0, now - (time ?? now))) }
         var backlog =
@@ -75,7 +75,7 @@ final class LogShipper: NodePart {
 
     /// Ships one file, or begins a new chain where the old one can't go on.
     func ship() async throws {
-        // A leader that has just started may still be folding old positions.
+        // A leader that has just started may still be applying old positions.
         let progress = try await coordinator.backups.current().progress
         let position = try await onOwnThread("backup-log") { [self] in
             guard let old = progress.log else {
@@ -107,7 +107,7 @@ final class LogShipper: NodePart {
     func shipRest() async throws {
         _ = look(isLeading: false)
         guard backlogAge != nil, let noted = coordinator.backups.progress.log else { return }
-        try await onOwnThread("backup-log") { [self, last = coordinator.foldedIndex.rawValue] in
+        try await onOwnThread("backup-log") { [self, last = coordinator.stateIndex.rawValue] in
             var position = noted
             while position.last < last { position = try write(after: position) }
         }
@@ -117,12 +117,12 @@ final class LogShipper: NodePart {
     private func beginChain(replacing old: ChainPosition?) throws -> ChainPosition {
         try archive.checkIsOwn()
         let now = try archive.timeForNewChain(nowMicroseconds: coordinator.clock.now)
-        let index = coordinator.foldedIndex.previous
+        let index = coordinator.stateIndex.previous
         return try write(after: archive.newChain(after: index, replacing: old, nowMicroseconds: now))
     }
 
     private func write(after position: ChainPosition) throws -> ChainPosition {
-        let (first, last) = (LogIndex(position.last).next, coordinator.foldedIndex)
+        let (first, last) = (LogIndex(position.last).next, coordinator.stateIndex)
         guard !isForked(position) else { throw BackupError.damage("the backup has entries that this cluster lacks") }
         guard first <= last else { return position }
         let entries = try replica.entries(from: first, through: last, maxBytes: BackupFile.usualBytes)

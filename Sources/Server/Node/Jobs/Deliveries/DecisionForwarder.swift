@@ -48,8 +48,8 @@ final class DecisionForwarder: Sendable {
         let feed = DecisionFeed(coordinator, after: sent)
         do {
             while true {
-                let folded = coordinator.foldedIndex
-                while sent < folded {
+                let applied = coordinator.stateIndex
+                while sent < applied {
                     progress.withLock { $0.waitingSince = $0.waitingSince ?? coordinator.clock.now }
                     let page = try await feed.next()
                     try await send(page)

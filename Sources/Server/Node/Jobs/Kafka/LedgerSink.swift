@@ -73,7 +73,7 @@ struct LedgerSink: StreamSink {
 
     private static func outcome(_ result: Result<StreamOutcome, BackendError>) -> BatchOutcome {
         switch result {
-        case .success(.taken(let receipt, _)): return .committed(receipt)
+        case .success(.committed(let receipt, _)): return .committed(receipt)
         case .success(.refused(let refusal)):
             switch refusal {
             case .offsetConflict, .streamChanged: return .conflict

@@ -3,8 +3,8 @@ public import Ledger
 public import Postgres
 public import Raft
 
-/// All that a node needs to go on without the log's beginning: a checkpoint of the fold, and the tables as the database
-/// of the node that made it had them, at the same place of the log or after it.
+/// All that a node needs to go on without the log's beginning: a checkpoint of the state, and the tables as the
+/// database of the node that made it had them, at the same place of the log or after it.
 ///
 /// One file. Numbers are little-endian:
 ///

@@ -5,7 +5,7 @@ import Raft
 import Security
 import Testing
 
-@Suite struct LedgerTakeTests {
+@Suite struct LedgerProposeTests {
     let ledger = TestLedger()
     var state = LedgerState(configuration: LedgerConfiguration(transactionIDs: 100, idempotencyKeys: 20, users: 20))
 
@@ -13,7 +13,7 @@ import Testing
         let group = ledger.group([
             ledger.record(1, ledger.transaction()), ledger.record(2, ledger.transaction(amount: "10000.01")),
         ])
-        let taken = try ledger.take([group], &state)
+        let update = try ledger.propose([group], &state)
         let checked = "\(RuleProgram.standard.activeCount) rules checked, none fired"
         let none = Assessment(
             ruling: .approve, score: 0,
@@ -22,7 +22,7 @@ import Testing
                 Reason(code: "no_rule_fired", text: checked, points: 0),
             ]
         ).reasonsJSON
-        guard case .accepted(let outcomes) = taken.outcome[0],
+        guard case .accepted(let outcomes) = update.outcome[0],
             case .accepted(let scored) = outcomes[1]
         else { Issue.record("refused"); return }
         #expect(outcomes[0] == .accepted(ScoredDecision(decision: .approve, score: 0, reasons: none)))
@@ -30,7 +30,7 @@ import Testing
         #expect(
             String(decoding: scored.reasons, as: UTF8.self).contains("10,000.01 EUR is over the limit of 10,000.00 EUR")
         )
-        guard case .transactions(newYear, let groups, _) = taken.command else { Issue.record("no command"); return }
+        guard case .transactions(newYear, let groups, _) = update.command else { Issue.record("no command"); return }
         #expect(groups.count == 1 && groups[0].key == nil)
         #expect(groups[0].records.map(\.id) == group.records.map(\.id))
         #expect(groups[0].records.map(\.body) == group.records.map(\.body))
@@ -40,8 +40,8 @@ import Testing
 
     @Test mutating func eachRecordIsJudgedByThoseBeforeIt() throws {
         let records = (1...14).map { ledger.record($0, ledger.transaction()) }
-        let taken = try ledger.take([ledger.group(records)], &state)
-        guard case .accepted(let outcomes) = taken.outcome[0] else { Issue.record("refused"); return }
+        let update = try ledger.propose([ledger.group(records)], &state)
+        guard case .accepted(let outcomes) = update.outcome[0] else { Issue.record("refused"); return }
         let fired = outcomes.map { outcome in
             guard case .accepted(let scored) = outcome else { return false }
             return scored.score > 0
@@ -50,18 +50,18 @@ import Testing
     }
 
     @Test mutating func aRepeatedIDIsADuplicateOrAConflict() throws {
-        #expect(try ledger.take([ledger.group(ids: [1, 2])], &state).summary == ["new new"])
-        #expect(try ledger.take([ledger.group(ids: [2, 3])], &state).summary == ["duplicate new"])
+        #expect(try ledger.propose([ledger.group(ids: [1, 2])], &state).summary == ["new new"])
+        #expect(try ledger.propose([ledger.group(ids: [2, 3])], &state).summary == ["duplicate new"])
         let before = state.profiles[user: ledger.record(1, ledger.transaction()).userKey]
         let other = ledger.group([
             ledger.record(9, ledger.transaction()), ledger.record(1, ledger.transaction(amount: "1")),
             ledger.record(2, ledger.transaction()), ledger.record(3, ledger.transaction(amount: "2")),
         ])
-        let taken = try ledger.take([other], &state)
-        #expect(taken.summary == ["reused 1 3"])
-        #expect(taken.command == nil && taken.undo == nil)
+        let update = try ledger.propose([other], &state)
+        #expect(update.summary == ["reused 1 3"])
+        #expect(update.command == nil && update.undo == nil)
         #expect(state.profiles[user: ledger.record(1, ledger.transaction()).userKey] == before)
-        #expect(try ledger.take([ledger.group(ids: [9])], &state).summary == ["new"], "nothing of it was taken")
+        #expect(try ledger.propose([ledger.group(ids: [9])], &state).summary == ["new"], "nothing of it was taken")
         #expect(state.transactionCount == 4)
     }
 
@@ -69,46 +69,47 @@ import Testing
         let conflicting = ledger.group([
             ledger.record(5, ledger.transaction()), ledger.record(5, ledger.transaction(amount: "99")),
         ])
-        let taken = try ledger.take(
+        let update = try ledger.propose(
             [ledger.group(ids: [1, 1, 2]), ledger.group(ids: [2, 3]), conflicting, ledger.group(ids: [5])], &state)
-        #expect(taken.summary == ["new duplicate new", "duplicate new", "reused 5", "new"])
+        #expect(update.summary == ["new duplicate new", "duplicate new", "reused 5", "new"])
         #expect(state.transactionCount == 4)
     }
 
     @Test mutating func aKeyDecidesBeforeTheIDsDo() throws {
         let first = ledger.group(ids: [1, 2], key: 7, keyFingerprint: 70)
-        #expect(try ledger.take([first], &state).summary == ["new new"])
+        #expect(try ledger.propose([first], &state).summary == ["new new"])
         let again = ledger.group(ids: [11, 12], key: 7, keyFingerprint: 70)
         let other = ledger.group(ids: [21], key: 7, keyFingerprint: 71)
-        let taken = try ledger.take([again, other], &state)
-        #expect(taken.summary == ["key of 1 +2", "key reused"])
-        #expect(taken.command == nil)
+        let update = try ledger.propose([again, other], &state)
+        #expect(update.summary == ["key of 1 +2", "key reused"])
+        #expect(update.command == nil)
         #expect(state.transactionCount == 2)
     }
 
     @Test mutating func aKeyIsForgottenAfter24Hours() throws {
         let day = IdempotencyKey.lifetimeMicroseconds
-        _ = try ledger.take([ledger.group(ids: [1], key: 7, keyFingerprint: 70)], &state)
+        _ = try ledger.propose([ledger.group(ids: [1], key: 7, keyFingerprint: 70)], &state)
         let again = ledger.group(ids: [2], key: 7, keyFingerprint: 70)
-        #expect(try ledger.take([again], &state, now: newYear + day - 1).summary == ["key of 1 +1"])
-        #expect(try ledger.take([again], &state, now: newYear + day).summary == ["new"])
-        #expect(try ledger.take([again], &state, now: newYear + day + 1).summary == ["key of 2 +1"])
+        #expect(try ledger.propose([again], &state, now: newYear + day - 1).summary == ["key of 1 +1"])
+        #expect(try ledger.propose([again], &state, now: newYear + day).summary == ["new"])
+        #expect(try ledger.propose([again], &state, now: newYear + day + 1).summary == ["key of 2 +1"])
     }
 
     @Test mutating func aNewKeyIsRecordedThoughAllItsRecordsAreDuplicates() throws {
-        _ = try ledger.take([ledger.group(ids: [1, 2])], &state)
-        let taken = try ledger.take([ledger.group(ids: [1, 2], key: 7, keyFingerprint: 70)], &state)
-        #expect(taken.summary == ["duplicate duplicate"])
-        guard case .transactions(_, let groups, _) = taken.command else { Issue.record("no command"); return }
+        _ = try ledger.propose([ledger.group(ids: [1, 2])], &state)
+        let update = try ledger.propose([ledger.group(ids: [1, 2], key: 7, keyFingerprint: 70)], &state)
+        #expect(update.summary == ["duplicate duplicate"])
+        guard case .transactions(_, let groups, _) = update.command else { Issue.record("no command"); return }
         #expect(groups[0].records.isEmpty)
         #expect(groups[0].key?.first.rawValue == 1 && groups[0].key?.count == 2)
-        #expect(try ledger.take([ledger.group(ids: [3], key: 7, keyFingerprint: 9)], &state).summary == ["key reused"])
+        #expect(
+            try ledger.propose([ledger.group(ids: [3], key: 7, keyFingerprint: 9)], &state).summary == ["key reused"])
     }
 
     @Test mutating func entryTimeNeverGoesBack() throws {
-        _ = try ledger.take([ledger.group(ids: [1])], &state, now: newYear + 500)
-        let taken = try ledger.take([ledger.group(ids: [2])], &state, now: newYear)
-        guard case .transactions(let time, _, _) = taken.command else { Issue.record("no command"); return }
+        _ = try ledger.propose([ledger.group(ids: [1])], &state, now: newYear + 500)
+        let update = try ledger.propose([ledger.group(ids: [2])], &state, now: newYear)
+        guard case .transactions(let time, _, _) = update.command else { Issue.record("no command"); return }
         #expect(time == newYear + 500)
     }
 
@@ -124,7 +125,7 @@ import Testing
         ]
         for (group, id) in cases {
             let error = #expect(throws: LedgerError.self) {
-                try ledger.take([ledger.group(ids: [1], key: 1), group], &state)
+                try ledger.propose([ledger.group(ids: [1], key: 1), group], &state)
             }
             guard case .sealedBody(group: 1, let named, _) = error else { Issue.record("\(error as Any)"); return }
             #expect(named.rawValue == id)
@@ -134,17 +135,17 @@ import Testing
         let lying = ProposedRecord(
             id: honest.id, fingerprint: 1, userKey: honest.userKey ^ 1, occurredAtMicroseconds: newYear,
             body: honest.body)
-        let error = #expect(throws: LedgerError.self) { try ledger.take([ledger.group([lying])], &state) }
+        let error = #expect(throws: LedgerError.self) { try ledger.propose([ledger.group([lying])], &state) }
         guard case .malformedBody(group: 0, _, _) = error else { Issue.record("\(error as Any)"); return }
         #expect(state.digest() == untouched)
     }
 
     @Test mutating func undoingRestoresTheStateToTheByte() throws {
-        _ = try ledger.take([ledger.group(ids: [1, 2], key: 7)], &state)
+        _ = try ledger.propose([ledger.group(ids: [1, 2], key: 7)], &state)
         state.confirm(at: LogIndex(1))
         let before = state.digest()
-        let first = try ledger.take([ledger.group(ids: [3], key: 8)], &state, now: newYear + 5)
-        let second = try ledger.take([ledger.group(ids: Array(4...80), user: "u2")], &state, now: newYear + 9)
+        let first = try ledger.propose([ledger.group(ids: [3], key: 8)], &state, now: newYear + 5)
+        let second = try ledger.propose([ledger.group(ids: Array(4...80), user: "u2")], &state, now: newYear + 9)
         state.undo(second.undo!)
         state.undo(first.undo!)
         #expect(state.digest() == before)

@@ -3,7 +3,7 @@ package import Ledger
 package import Raft
 
 /// The state at one committed entry, without the leader's uncommitted changes.
-package struct CommittedFold: Sendable {
+package struct CommittedState: Sendable {
     /// The state after the entry.
     package var state: LedgerState
     /// The entry's term.
