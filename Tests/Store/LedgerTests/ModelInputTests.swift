@@ -22,7 +22,9 @@ import Testing
     }
 
     /// With a checksum that fits.
-    private func editedArtifact(of other: DetectionModel? = nil, _ edit: (inout [UInt8]) throws -> Void) throws -> [UInt8] {
+    private func editedArtifact(of other: DetectionModel? = nil, _ edit: (inout [UInt8]) throws -> Void) throws
+        -> [UInt8]
+    {
         var bytes = try (other ?? model()).encode()
         try edit(&bytes)
         bytes.replaceSubrange(8..<16, with: RuleNames.fingerprint(bytes[16...]).encoded)

@@ -2,7 +2,9 @@ package import Detection
 
 extension ModelFixture {
     /// Has all inputs of these rules. It blocks if the named one is above the threshold, and approves otherwise.
-    package static func model(rules: String, source: RuleSource = .new, blocking name: String, above threshold: Float) throws -> DetectionModel {
+    package static func model(rules: String, source: RuleSource = .new, blocking name: String, above threshold: Float)
+        throws -> DetectionModel
+    {
         let inputs = OwnSource.all(in: try RuleProgram(yaml: rules, source: source)).map(\.input)
         let index = inputs.firstIndex { $0.name == name }!
         var trees = FlatTrees(height: 1, columnCount: FusionColumns.count + 2 * inputs.count)
