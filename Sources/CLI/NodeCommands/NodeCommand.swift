@@ -29,7 +29,7 @@ struct NodeCommand: AsyncParsableCommand {
             return
         }
         try await NodeService.run(configurationPath: config)
-        // The store may still be merging files that no start will read, and RocksDB's exit handlers would wait for that.
+        // The store may still be merging files that no start will read. Libraries' exit handlers must not run beside that.
         _exit(EXIT_SUCCESS)
     }
 }
