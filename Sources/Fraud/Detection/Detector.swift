@@ -5,13 +5,16 @@ import Rules
 
 /// Judges payments with rules, isolation forest, transformer, their fusion, and rules that use the model's scores.
 ///
+/// The fusion is the last engine. From a payment's features and the scores of the others it computes a margin, which
+/// the model's calibration turns into the probability of fraud. An imported model computes the margin in its place.
+///
 /// The trees of the forest and of the fusion are fastest when many payments pass through one tree after the other. So
 /// the detector works in batches, in two phases:
 ///
 /// 1. `stage` handles one payment at a time. It evaluates the rules that read no model, runs the transformer, and
 ///    appends the payment's row of inputs to `rows`.
-/// 2. `assessStaged` runs the forest and the fusion over all rows. Then `judge` makes each payment's ruling and
-///    reasons, in the order of the batch, because each choice of the alert budget affects the next.
+/// 2. `assessStaged` runs the forest and the fusion over all rows. Then `makeAssessment` makes each payment's ruling
+///    and reasons, in the order of the batch, because each choice of the alert budget affects the next.
 ///
 /// The result depends only on the payment, what was known before it, the model, the rules, the lists and the budget.
 /// The size of a batch and the cache affect only the speed. A detector must not be used by two threads at once.
@@ -131,7 +134,7 @@ public final class Detector {
             for position in staged.indices {
                 let payment = staged.baseAddress! + position
                 let turn = terms?.turn(of: payment.pointee.event, at: position)
-                body(judge(payment, at: position, &budget, turn, mode))
+                body(makeAssessment(payment, at: position, &budget, turn, mode))
             }
         }
         staged.removeAll(keepingCapacity: true)
@@ -181,7 +184,7 @@ public final class Detector {
     ///
     /// - Parameter payment: a pointer, because the value is too large to copy.
     /// - Parameter turn: nil if there is no budget, or if the event has no part in it.
-    private func judge(
+    private func makeAssessment(
         _ payment: UnsafePointer<Staged>, at position: Int, _ budget: inout AlertBudget, _ turn: AlertBudget.Turn?,
         _ mode: Ruling.Mode
     ) -> Assessment {

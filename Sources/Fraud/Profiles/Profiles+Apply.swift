@@ -66,7 +66,7 @@ extension Profiles {
 
     // MARK: Payments
 
-    /// Applies both steps of a payment whose decision is known.
+    /// Applies both steps of a payment whose decision is known, as on a follower. The caller must also `count` it.
     ///
     /// - Parameter token: comes from the payment's observation. Without it, the payment is observed here.
     public mutating func apply(_ event: PaymentEvent, _ token: Token? = nil, _ ruling: Ruling = .approve) {
@@ -96,6 +96,7 @@ extension Profiles {
         pending.nextDayMicroseconds = .max
     }
 
+    /// The second step of a payment, for the leader and the followers alike.
     private mutating func applyDecision(_ event: PaymentEvent, _ update: PendingUpdate, _ ruling: Ruling) {
         let facts = PaymentFacts(event, ruling)
         updateAccounts(from: nil, to: facts)
@@ -131,6 +132,7 @@ extension Profiles {
         }
     }
 
+    /// The first step of a payment, for the leader and the followers alike. Returns what is left for the second.
     private mutating func addAttempt(_ event: PaymentEvent, _ token: Token) -> PendingUpdate {
         let payer = payer(of: event, hasKnownDevice: token.hasKnownDevice)
         let defraudedDetails = records.addAttemptToDetails(of: event, by: payer)

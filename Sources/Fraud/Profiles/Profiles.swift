@@ -4,10 +4,12 @@ public import RecordStore
 
 /// The profiles of users, merchants and origins, and the counters.
 ///
-/// A payment goes through three stages here. `prepare` fetches its records. `stage` computes its features from the
-/// profiles as they were before it. `apply` then adds it to them: see `Profiles+Apply`. Equal events in equal order
-/// give the same profiles on every node, to the bit, so the types and the order of floating-point operations must not
-/// change.
+/// On every node, `prepare` first fetches a payment's records. On the leader, `stage` then computes its features from
+/// the profiles as they were before it, and `applyAttempt` and `applyDecisions` add it to them: see `Profiles+Apply`. A
+/// follower has the decision and the token from the log, so it computes no features and calls `apply` and `count`.
+///
+/// Equal events in equal order give the same profiles on every node, to the bit, so the types and the order of
+/// floating-point operations must not change.
 ///
 /// What belongs to one key is in `records`, and only an erasure, retention or the end of a counter's window removes it.
 /// In memory a user takes at most `UserProfile.byteCount` + `overheadBytes` bytes (3.3 KB), a merchant
@@ -53,8 +55,10 @@ public struct Profiles: Sendable {
         observe(event, user: self[user: event.userKey], merchant: self[merchant: event.merchantKey])
     }
 
-    /// Adds the event to the counters, and passes what was known before it to `show`, with the user's tokens. Returns
-    /// the event's token.
+    /// Passes the event's features and counts to `show`, with the tokens of the user's earlier payments. Returns the
+    /// event's own token, which is its input for the transformer.
+    ///
+    /// It adds the event to the counters that do not read the decision, but not yet to the profiles.
     public mutating func stage(_ planned: PlannedEvent, _ show: (Observation, TokenSequence) -> Void) -> Token {
         let event = planned.event
         let user = self[user: event.userKey]

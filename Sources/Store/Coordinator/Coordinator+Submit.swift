@@ -15,17 +15,18 @@ public enum StreamOutcome: Sendable, Equatable {
     case refused(StreamRefusal)
 }
 
-/// Carries payments from this node to the leader's ledger, and turns its outcomes into receipts.
+/// Carries payments from this node to the leader's ledger, and turns its answers into receipts.
 ///
 /// A payment has been parsed and has passed the `Intake` when it comes here. It then goes this way:
 ///
 /// 1. `seal` gives it an id and a fingerprint, and encrypts it. The payments of one request form a `ProposedGroup`.
-/// 2. `LeaderForwarder` sends the group to the leader, and sends it again after an election.
-/// 3. The leader's `Sequencer` drops duplicates, scores the new payments, and appends them to the log.
-/// 4. When that entry is committed, the outcome comes back, and `submit` turns it into a receipt.
+/// 2. `LeaderForwarder` sends the group to the leader's `Sequencer.submit`, and sends it again after an election.
+/// 3. `Sequencer.proposePayments` has the state drop duplicates and judge the new payments, and appends them to the
+///    log.
+/// 4. When that entry is committed, the `GroupOutcome` comes back, and `submit` turns it into a receipt.
 ///
 /// The ledger refuses a known id or reference with other content. Such a payment may still be a repetition that brings
-/// its outcome: see `Coordinator+Resend`.
+/// its `PaymentOutcome`, such as a decline by the issuer: see `Coordinator+Resend`.
 extension Coordinator {
     /// An error says exactly which references are in use only for up to this many payments, since each costs a look-up.
     private static let reusedPaymentsLookedUp = 32

@@ -38,6 +38,9 @@ package final class LeaderForwarder: Sendable {
     }
 
     /// Sends a batch to the leader. `answer` may be called at once, later, or never if the answer arrives as a message.
+    ///
+    /// `Coordinator.init` provides this function. It calls `Sequencer.submit` if this node leads. Otherwise it sends a
+    /// `CoordinatorMessage`, which the leader's `Coordinator.received` passes to `Sequencer.submit`.
     package typealias Deliver =
         @Sendable (
             _ batch: UInt64, _ proposal: Proposal, _ leader: NodeID,

@@ -6,7 +6,7 @@ import Security
 struct QueuedProposal: Sendable {
     var proposal: Proposal
     var request: RequestNumber?
-    /// The duplicates that PostgreSQL knows of; nil before the look-up.
+    /// The duplicates that PostgreSQL knows of; nil before the look-up. Only imports read it.
     var known: KnownDuplicates?
     /// The payments that the proposal names, from PostgreSQL; nil before the look-up.
     var stored: StoredPayments?
@@ -31,6 +31,9 @@ struct QueuedProposal: Sendable {
 }
 
 /// The proposals that wait at the leader. It decides which of them make the next entry, and when.
+///
+/// Here "decisions" are requests with a few payments (`Proposal.isDecisions`), and "batches" are larger requests,
+/// records of streams and other proposals with many rows (`Proposal.isBulk`).
 ///
 /// A customer waits for a decision, so decisions go first. Any other proposal lets them pass for `yieldMilliseconds`, and
 /// then gets every second entry. Among these others, labels, reviews and changes pass batches: one such request queues

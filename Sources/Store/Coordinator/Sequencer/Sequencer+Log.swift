@@ -52,6 +52,7 @@ extension Sequencer {
             confirm(speculation, at: entry.index)
             return
         }
+        // Every other command is applied only now: on a follower, or on a new leader that catches up.
         let (command, answers) = try Command.decodeWithAnswers(entry.payload)
         if let opened = try state.apply(command, answers, at: entry.index, sealer: sealer) {
             database.offer(opened, at: entry.index)
@@ -78,6 +79,7 @@ extension Sequencer {
         digests.compute(committedState.state, at: index, usesThreads: usesThreads)
     }
 
+    /// Updates what this node tracks about committed entries outside the replicated state.
     private func recordCommit(_ command: Command, at index: LogIndex) {
         database.backgroundShare.countDecisions(ofRequests: command.liveRequestCount)
         database.backgroundShare.countBatches(ofPayments: command.batchedPaymentCount)

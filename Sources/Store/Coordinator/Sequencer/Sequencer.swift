@@ -292,7 +292,10 @@ package final class Sequencer: @unchecked Sendable {
     /// Wakes the thread, so that it applies at once what is committed.
     func wake() { enter(.call { _ in }) }
 
-    /// Proposes a change to the log. The reply comes exactly once, on any thread.
+    /// Passes a proposal to the sequencer's thread. The reply comes exactly once, on any thread.
+    ///
+    /// The proposal goes through `Preparation` into the inbox. On the thread, `handle` adds it to the `ProposalQueue`,
+    /// and `proposeWaiting` makes its entry.
     package func submit(_ proposal: Proposal, reply: @escaping Reply) {
         let bytes = proposal.byteCount
         let refusal = inbox.withLock { inbox -> ProposalReply.Refusal? in

@@ -6,7 +6,8 @@ public import Security
 ///
 /// On the leader, `propose` does three things:
 /// 1. `Admission` drops the duplicates and decrypts the new payments into an `OpenedPayments`.
-/// 2. `apply` adds these payments to the index, the profiles and the counters, while `Scoring` decides them.
+/// 2. `apply` adds these payments to the index of ids and references, and passes each to `Scoring.add`. `Scoring` has
+///    them judged, and adds them to the profiles and the counters.
 /// 3. The payments and their decisions become a `Command`, which the caller appends to the log.
 ///
 /// A follower decrypts the committed entry with `open` and runs the same `apply`, with `RecordedDecisions` instead of
@@ -49,8 +50,11 @@ extension LedgerState {
 
     /// Applies an entry of payments or of an import. Returns its payments and reports as the log holds them.
     ///
-    /// Keys and reports take effect at their positions among the payments, so a payment meets exactly those that come
-    /// before it in the entry.
+    /// Idempotency-Keys and reports, which are outcomes and labels, take effect at their positions among the payments.
+    /// So a payment meets exactly those that come before it in the entry.
+    ///
+    /// - Parameter decisions: adds each payment to the profiles and counters. It is a `Scoring` on the leader, and
+    ///   `RecordedDecisions` for a committed entry.
     @discardableResult
     mutating func apply(
         _ entry: OpenedPayments, _ decisions: inout some Decisions, _ mark: EntryMark
@@ -81,6 +85,7 @@ extension LedgerState {
             decisions.add(planned[position - plannedFrom], at: position, of: entry, to: &self)
         }
         let records = decisions.finish(entry, in: &self)
+        // The rest updates statistics. `control.reports` is about the models, and not about the entry's reports.
         control.reports.count(records, decisions.models)
         control.watches.count(records, entry.events, by: decisions.models, at: time)
         control.countHits(of: records)
@@ -94,7 +99,8 @@ extension LedgerState {
         for case let range? in groups.lazy.map(\.source) { control.streams.advance(range) }
     }
 
-    /// Plans the next few events, and reuses the work of a `GroupPreparer` where there is some.
+    /// Plans the next few events: evaluates what the counters read of them. It also fetches their records, and reuses
+    /// the work of a `GroupPreparer` where there is some.
     private mutating func prepareEvents(of entry: OpenedPayments, from position: Int) -> [PlannedEvent] {
         let events = entry.events[position...].prefix(Profiles.preparedTogether)
         guard let ahead = entry.prepared.first(where: { $0.positions ~= position }) else {

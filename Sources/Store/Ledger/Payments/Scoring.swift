@@ -20,10 +20,14 @@ struct Scoring: Decisions {
     /// The payments that may have overtaken earlier ones, which still wait in a stream.
     var outOfOrder: [Range<Int>] = []
 
-    // These three belong to the staged payments, and `judgeStaged` empties them.
+    // The next three belong to the staged payments, and `decideAndApplyStaged` empties them.
+
+    /// For an import, when each payment counts as accepted. It stays empty for live payments.
     private var ownTimes: [Int64] = []
+    /// What the profiles still lack.
     private var pendingUpdates = PendingUpdates()
-    private var undecided = UndecidedEvents()
+    /// What the counters still lack.
+    private var pendingCounts = UndecidedEvents()
 
     /// Whether a report came since the last payment. A label may end an allowance, so the judge must adopt the registry
     /// again.
@@ -49,10 +53,10 @@ struct Scoring: Decisions {
             followsReport = false
         }
         if let own = ownModes?[position], own != mode {
-            judgeStaged(&state)
+            decideAndApplyStaged(&state)
             mode = own
         }
-        judgeStaged(ifNeededBy: planned, &state)
+        decideAndApplyStaged(ifNeededBy: planned, &state)
         let isOutOfOrder = outOfOrder.contains { $0 ~= position }
         let token = state.profiles.stage(planned) { observation, history in
             guard isOutOfOrder else { return judge.stage(event, observation, history: history) }
@@ -63,19 +67,19 @@ struct Scoring: Decisions {
         state.profiles.applyAttempt(event, token, &pendingUpdates)
         tokens.append(token)
         if let ownTime = entry.ownTime(ofPaymentAt: position) { ownTimes.append(ownTime) }
-        undecided.append(planned, in: state.profiles.counters)
+        pendingCounts.append(planned, in: state.profiles.counters)
     }
 
     mutating func complete(_ report: OpenedReport, in state: inout LedgerState) -> OpenedReport {
         // Finding out whether the report depends on the staged payments would cost more than judging them.
-        if judged.count < tokens.count { judgeStaged(&state) }
+        if judged.count < tokens.count { decideAndApplyStaged(&state) }
         followsReport = true
         guard let position = report.undecidedPayment else { return report }
         return report.decided(as: KnownPayment(record(at: position), models))
     }
 
     mutating func finish(_ entry: OpenedPayments, in state: inout LedgerState) -> [LedgerRecord] {
-        judgeStaged(&state)
+        decideAndApplyStaged(&state)
         return proposed.indices.map { record(at: $0) }
     }
 
@@ -85,21 +89,21 @@ struct Scoring: Decisions {
     }
 
     /// Judges the staged payments if the profiles or counters of this event depend on their decisions.
-    private mutating func judgeStaged(ifNeededBy planned: PlannedEvent, _ state: inout LedgerState) {
+    private mutating func decideAndApplyStaged(ifNeededBy planned: PlannedEvent, _ state: inout LedgerState) {
         let isNeeded =
             pendingUpdates.areDue(before: planned.event)
-            || undecided.areDue(before: planned, in: state.profiles.counters)
-        if isNeeded { judgeStaged(&state) }
+            || pendingCounts.areDue(before: planned, in: state.profiles.counters)
+        if isNeeded { decideAndApplyStaged(&state) }
     }
 
     /// Judges the staged payments, and applies the pending updates of profiles and counters.
-    private mutating func judgeStaged(_ state: inout LedgerState) {
+    private mutating func decideAndApplyStaged(_ state: inout LedgerState) {
         let terms = state.control.registry.alertTerms(at: time, ownTimes: ownTimes)
-        let latest = judge.judgeStaged(&state.control.budgets, terms, mode: mode)
-        let rulings = latest.map(\.decision.ruling)
+        let newlyJudged = judge.judgeStaged(&state.control.budgets, terms, mode: mode)
+        let rulings = newlyJudged.map(\.decision.ruling)
         state.profiles.applyDecisions(&pendingUpdates, rulings)
-        undecided.count(rulings, in: &state.profiles)
-        judged += latest
+        pendingCounts.count(rulings, in: &state.profiles)
+        judged += newlyJudged
         ownTimes = []
     }
 }
