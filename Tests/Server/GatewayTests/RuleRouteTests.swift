@@ -104,7 +104,7 @@ struct RuleRouteTests {
             let good = try await validate(RuleProgram.standardText)
             #expect(good.status == 200)
             #expect(try good.json()["rules"] as? Int == RuleProgram.standard.rules.count)
-            let bad = try await validate("version: 1\nrules: 7\n")
+            let bad = try await validate("version: 2\nrules: 7\n")
             #expect(bad.status == 422)
             let error = try #require((try bad.problem("invalid-rules")["errors"] as? [[String: Any]])?.first)
             #expect(error["line"] as? Int == 2)

@@ -54,7 +54,7 @@ extension ProposedGroup {
         counters:
           visits: {by: merchant, within: 10m}
           buyers: {by: merchant, distinct: user, within: 1h}
-          spent: {by: user, sum: amount, within: 1h}
+          spent: {by: user, sum: amount, in: EUR, within: 1h}
         rules:
           - {id: busy, when: counters.visits + counters.buyers + counters.spent > 4, decision: block}
         """

@@ -153,9 +153,9 @@ import Testing
     @Test func aChangeNamesRemovedRulesAndWarnings() async throws {
         try await change(.putList("bad", kind: .domain, description: "", entries: []))
         try await put("rules: [{id: a, when: hour > 1, points: 1}, {id: b, when: hour > 1, points: 1}]")
-        let receipt = try await put("version: 1\nlists: {bad: email}\nrules: [{id: b, when: hour > 23, points: 1}]")
+        let receipt = try await put("lists: {bad: email}\nrules: [{id: b, when: hour > 23, points: 1}]")
         #expect(receipt.removedRules == ["a"])
-        #expect(receipt.warnings?.map(\.line) == [1, 2, 3])
+        #expect(receipt.warnings?.map(\.line) == [1, 2])
         #expect(try await node.coordinator.rules.rules(version: nil).warnings == receipt.warnings)
     }
 

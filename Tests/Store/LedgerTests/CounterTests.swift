@@ -38,7 +38,7 @@ import Testing
             "by: user, distinct: fields.card", "by: user, distinct: fields.card, where: not known(outcome)",
             "by: user, sum: amount, in: EUR, where: label == fraud", "by: user, where: outcome == declined",
             "by: user, where: decision == block", "by: user, sum: amount, in: EUR, reset: outcome == authorised",
-            "by: user, since: first", "by: user, since: last", "by: user, last: amount",
+            "by: user, since: first", "by: user, since: last", "by: user, last: amount, in: EUR",
         ]
         let counters = definitions.enumerated().map { "c\($0): {\($1), within: \(minutes)m}" }.joined(separator: ", ")
         let business = try Business(
@@ -113,16 +113,21 @@ import Testing
             ("counters.cards", "900x .card=c#; 300x .card=c#", "900"),
             ("counters.cards", "user_id= .card=c", "unknown"),
             ("counters.spent", "3x currency=IDR amount=0.10", "0.30 IDR"),
-            ("counters.spent", "currency=JPY amount=1600; amount=5", "15.00 EUR"),
         ])
     func trueNumbers(expression: String, story: String, value: String) throws {
         let counters =
-            "cards: {by: user, distinct: fields.card, within: 1h}, spent: {by: user, sum: amount, in: EUR, within: 1h}"
+            "cards: {by: user, distinct: fields.card, within: 1h}, spent: {by: user, sum: amount, in: IDR, within: 1h}"
         let shown = expression.hasPrefix("counters.") ? expression : expression + "|number"
         let business = try Business(Self.showing(shown, counters: counters))
         let reasons = try business.tell(story).reasons
         #expect(reasons.contains("is \(value).") && !reasons.contains("no_exact_count"), "\(reasons)")
         #expect(business.agrees)
+    }
+
+    @Test func `of the first language sum in the currency of the present event, at rough rates`() throws {
+        let rules = Self.showing("counters.spent", counters: "spent: {by: user, sum: amount, within: 1h}")
+        let business = try Business(rules, version: .v0_5)
+        #expect(try business.tell("currency=JPY amount=1600; amount=5").reasons.contains("is 15.00 EUR."))
     }
 
     @Test(

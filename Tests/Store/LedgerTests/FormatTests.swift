@@ -87,7 +87,7 @@ import Testing
     func replicatedState(version: ClusterVersion) throws {
         let known: [ClusterVersion: String] = [
             .v0_5: "10706361b35e0c60",
-            .v0_6: "TODO1",
+            .v0_6: "3cc3adbd1065992e",
         ]
         let bytes = try state(version).encode()
         #expect(Int(bytes[0]) == version.version(of: .state))
@@ -187,7 +187,7 @@ import Testing
     func governed(version: ClusterVersion) throws {
         let known: [ClusterVersion: String] = [
             .v0_5: "ae902d11bb9ccb2c",
-            .v0_6: "TODO2",
+            .v0_6: "5c8faf06f24f17b9",
         ]
         let (entries, state) = try governance(version)
         #expect(text(entries) == "15f65dbc3fcbc147")

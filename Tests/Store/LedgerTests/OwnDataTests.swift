@@ -184,7 +184,7 @@ import Testing
         #expect(try business.recordCounts(.user) == [1] && business.agrees)
     }
 
-    @Test("a challenge gives way to a review and to a block")
+    @Test("a challenge outranks a review, and gives way to a block")
     func challenge() throws {
         let business = try Business(
             """
@@ -195,9 +195,9 @@ import Testing
             """)
         #expect(
             try [20, 30, 50, 90].map { try business.tell("amount=\($0)").decision } == [
-                .approve, .challenge, .review, .block,
+                .approve, .challenge, .challenge, .block,
             ])
         let read = try LedgerState(decoding: business.leader.encode(), configuration: LedgerConfiguration())
-        #expect(read.activity?.payments(per: .hour, through: business.now).payments.last?.challenge == 1)
+        #expect(read.activity?.payments(per: .hour, through: business.now).payments.last?.challenge == 2)
     }
 }

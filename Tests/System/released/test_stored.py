@@ -66,6 +66,9 @@ def kept_answers(file):
     counters = kept.get("/counters", {}).get("counters", [])
     for counter in counters:
         del counter["capacity"], counter["evicted"]
+    if store == FIRST_RULES:
+        # `upgrade_changes` has taken the place of the warning about the first language.
+        del kept["/rules"]["warnings"]
     if store in ROLLING:
         return kept
 

@@ -44,7 +44,7 @@ class IPDatabaseTest(ClusterTest):
         nodes = self.nodes = self.cluster(ip_databases=[str(first), str(second)])
         nodes.script("up", "--no-model")
         page = (REPOSITORY / "docs/analyse/outside-data.md").read_text()
-        for rules in reversed(re.findall(r"```yaml\n(version: 2.*?)```", page, re.DOTALL)):
+        for rules in reversed(re.findall(r"```yaml\n(fields:.*?)```", page, re.DOTALL)):
             nodes.ask("PUT", "/rules", json.dumps({"rules": rules}))
 
         both = {"ip_country": "DE", "ip_provider": "Example Hosting", "ip_asn": 64496}
@@ -89,7 +89,7 @@ class IPDatabaseTest(ClusterTest):
         useless = "".join(re.findall(".*gives nothing.*", nodes.log(1)))
         self.assertEqual(re.findall(r"(\w+)\.mmdb", useless), ["weather"])
         page = (REPOSITORY / "docs/analyse/outside-data.md").read_text()
-        nodes.ask("PUT", "/rules", json.dumps({"rules": re.search(r"(?s)```yaml\n(version: 2.*?)```", page)[1]}))
+        nodes.ask("PUT", "/rules", json.dumps({"rules": re.search(r"(?s)```yaml\n(fields:.*?)```", page)[1]}))
 
         plain = {"ip_vpn": False, "ip_tor": False, "ip_hosting": False}
         cloud = {"ip_country": "NL", "ip_provider": "Sky Cloud", "ip_asn": 64496, "ip_vpn": True, "ip_hosting": True}

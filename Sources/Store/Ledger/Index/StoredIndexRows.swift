@@ -5,7 +5,7 @@ package import Detection
 package struct StoredPaymentRow: Sendable {
     package let id: TransactionID
     private let fingerprint: UInt64
-    let userKey: UInt64
+    private let userKey: UInt64
     private let day: Int32
     package var references: [IdempotencyKey] = []
 
@@ -17,7 +17,8 @@ package struct StoredPaymentRow: Sendable {
     }
 
     func entries(deletions: UInt64) -> [(key: RecordKey, entry: IndexEntry)] {
-        let payment = IndexEntry.Payment(userKey: userKey, day: day, deletions: deletions)
+        let shortKey = IndexEntry.Payment.shortKey(ofUser: userKey)
+        let payment = IndexEntry.Payment(userKey: shortKey, day: day, deletions: deletions)
         let ofID = IndexEntry(content: fingerprint, lifetime: .payment(payment))
         let ofReference = IndexEntry(content: fingerprint, lifetime: .payment(payment), payments: (id, 1))
         return [(RecordKey(id), ofID)] + references.map { (RecordKey($0), ofReference) }

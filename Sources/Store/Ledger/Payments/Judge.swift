@@ -14,7 +14,7 @@ public final class Judge {
     /// Identifies the registry that was adopted last.
     private var identity: DetectionRegistry.Identity?
     /// What the detectors were built from, apart from the lists.
-    private var adopted: (rules: String, inputs: [OwnInput], models: [ModelID?])?
+    private var adopted: (rules: String, source: RuleSource, inputs: [OwnInput], models: [ModelID?])?
     private var live: Detector
     private var shadow: Detector?
     private let cacheCapacity: Int
@@ -61,8 +61,9 @@ public final class Judge {
         guard registry.identity !== identity else { return }
         identity = registry.identity
         merchantNames = registry.readsMerchantNames ? blindIndex : nil
+        // The finish of an upgrade may give the same text another meaning.
         let content = (
-            registry.activeRulesText ?? registry.program.text, registry.modelInputs.carried,
+            registry.activeRulesText ?? registry.program.text, registry.ruleSource, registry.modelInputs.carried,
             [registry.activeModel, registry.shadowModel]
         )
         // Lists change often, and new detectors cost time and their caches.
