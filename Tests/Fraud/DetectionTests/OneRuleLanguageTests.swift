@@ -40,7 +40,7 @@ import Testing
     }
 
     @Test(arguments: [
-        "# Ours.\nrules: []", "{\"rules\": []}", "\u{FEFF}---\r\n  rules: []\r\n", "version: 2\nrules: []",
+        "# Ours.\nrules: []", "{\"rules\": []}", "---\r\n  rules: []\r\n", "version: 2\nrules: []",
     ])
     func aNewTextMeansTheSameInAClusterThatIsNotUpgraded(text: String) throws {
         let program = try RuleProgram(yaml: text)

@@ -121,7 +121,7 @@ import Testing
         let ofPayment = ["amount", "amounts.rate", "amounts.euro", "fields.rate", "20", "5 EUR"]
         let terms = ofPayment + ["counters.c", "sum_24h", "usual_amount"]
         var compiled = 0
-        for _ in 0..<300 {
+        for _ in 0..<600 {
             let counter = ["by: user", "within: 1d", "\(pick(["sum", "last"])): \(expression(ofPayment))"]
             let entries = counter + [pick(["", "capacity: 100"]), pick(["", "in: SEK"])].filter { !$0.isEmpty }
             let text = """
@@ -143,6 +143,6 @@ import Testing
             #expect(RuleProgram.faults(in: converted).isEmpty, "\(text)\n\(RuleProgram.faults(in: converted))")
             #expect(converted.contains("# first") && converted.contains("# second"))
         }
-        #expect(compiled > 30)
+        #expect(compiled > 60)
     }
 }

@@ -102,7 +102,7 @@ import Testing
     @Test(arguments: [
         ("", 1, "there is nothing here; expected rules: and a list of rules"),
         ("version: 2", 1, "the section rules: is missing"),
-        ("version: 3\nrules: []", 1, "version must be 1 or 2 and is \"3\""),
+        ("version: 3\nrules: []", 1, "version must be 2 or left out, and is \"3\""),
         ("rules: []\nlist: {}", 2, "the rules has no \"list\"; did you mean lists?"),
         (
             "rules: []\nzebra: {}", 2,
@@ -214,7 +214,7 @@ import Testing
             """
         #expect(
             RuleProgram.faults(in: text).map { "\($0.line): \($0.reason)" } == [
-                #"1: version must be 1 or 2 and is "3""#,
+                #"1: version must be 2 or left out, and is "3""#,
                 #"2: the rules has no "decison"; did you mean decision?"#,
                 #"2: review must be a number from 0 to 1 and is "2""#,
                 #"3: the kind of list staff must be one of user, merchant, device, country, currency, ip, id, text, email, domain, prefix and is "users""#,

@@ -52,7 +52,7 @@ import Testing
         let outcome = try program(before, after).outcome(context(forest: 0.5))
         #expect(outcome.decision == .block && outcome.priority == 6 && outcome.points == 0.75)
         #expect(outcome.reasons.map(\.code) == ["after", "before"])
-        let weaker = rule("after", "decision: block;priority: 4", when: "model.forest > 0")
+        let weaker = rule("after", "decision: review;priority: 4", when: "model.forest > 0")
         let other = try program(before, weaker).outcome(context(forest: 0.5))
         #expect(other.decision == .review)
         #expect(other.reasons.map(\.code) == ["before", "after"])

@@ -108,6 +108,17 @@ struct RuleCompiler {
         return faults
     }
 
+    func canCompileCondition(of rule: RuleDocument.Rule) -> Bool {
+        var compiler = self
+        return (try? compiler.compileCondition(rule.when)) != nil
+    }
+
+    func canCompileReason(of rule: RuleDocument.Rule) -> Bool {
+        var compiler = self
+        var readsModel = false
+        return (try? compiler.compileReason(rule, &readsModel)) != nil
+    }
+
     private mutating func compileCondition(_ when: RuleDocument.Scalar) throws(RuleError) -> Bool {
         _ = try RuleDocument.expression(when.node, "when")
         let start = code.end

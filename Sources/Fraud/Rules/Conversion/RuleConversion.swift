@@ -11,7 +11,7 @@ import Yams
 /// | `500 * amounts.euro`, without a table of that name | `500 EUR` |
 /// | A counter of amounts without `in` | With `in: EUR` |
 /// | A counter of a product of two amounts | Of `amount`, with `in: EUR` |
-/// | A condition that compares such a product with one of these counters | It reads the counter as a bare number of euros |
+/// | Such a product beside one of these counters, or beside a feature in euros | That value is read as a bare number of euros |
 ///
 /// Every node runs it at the entry that brings version 0.6, and so does every later replay of that entry. Its results are
 /// therefore part of the stored formats, and must never change.
@@ -90,15 +90,28 @@ package struct RuleConversion {
         }
     }
 
-    /// Only in the conditions that don't compile otherwise.
+    /// Only where an expression does not compile otherwise. That is so if it has a product of two amounts, which has no
+    /// currency, beside a value that now has one.
     private mutating func readAsBareNumbers(_ counters: [String]) {
-        guard !counters.isEmpty, (try? RuleProgram(yaml: text)) == nil, let document else { return }
-        let compiler = RuleCompiler(document)
-        for (index, rule) in document.rules.enumerated() where !compiler.faults(of: rule, in: document).isEmpty {
-            let condition = rule.when.text.replacing(/counters\.([A-Za-z0-9_]+)/) { match in
-                counters.contains(String(match.output.1)) ? "(\(match.output.0) / 1 EUR)" : String(match.output.0)
+        guard (try? RuleProgram(yaml: text)) == nil, let document else { return }
+        let features = Feature.allCases.filter(\.isInEuros).map(\.name)
+        // The word `amount` is the payment's amount, and not the feature of that name.
+        let names =
+            counters.map { "counters.\($0)" } + features.map { "feature.\($0)" } + features.filter { $0 != "amount" }
+        func bare(_ expression: Substring) -> String {
+            String(expression).replacing(/[A-Za-z0-9_.]+/) { word in
+                names.contains(String(word.output)) ? "(\(word.output) / 1 EUR)" : String(word.output)
             }
-            edit { yaml in yaml.root["rules"]?.sequence.map { yaml.setting("when", to: condition, in: $0[index]) } }
         }
+        let compiler = RuleCompiler(document)
+        for (index, rule) in document.rules.enumerated() {
+            if !compiler.canCompileCondition(of: rule) { set("when", to: bare(rule.when.text[...]), inRule: index) }
+            guard let reason = rule.reason, !compiler.canCompileReason(of: rule) else { continue }
+            set("reason", to: reason.text.replacing(/\{[^}]*\}/) { bare($0.output) }, inRule: index)
+        }
+    }
+
+    private mutating func set(_ key: String, to value: String, inRule index: Int) {
+        edit { yaml in yaml.root["rules"]?.sequence.map { yaml.setting(key, to: value, in: $0[index]) } }
     }
 }
