@@ -1,6 +1,6 @@
 /// The state of the cluster as seen by one node.
 public struct ClusterStatus: Codable, Equatable, Sendable {
-    /// Of the program, and the one whose formats the cluster keeps to.
+    /// The version of the program, and the one whose formats the cluster keeps to.
     public var version, clusterVersion: String
     public var clusterID: String
     /// The node that answered.

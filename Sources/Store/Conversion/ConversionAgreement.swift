@@ -34,8 +34,9 @@ package struct ConversionStart: Sendable {
 /// A node's state machine during a conversion.
 ///
 /// Members that were stopped one after the other have logs of different lengths, and Raft settles that as it always does. The
-/// leader appends the entry of the conversion. Each node applies the log through it and no further, so that its tables stay as they are while it
-/// reads them. It goes on voting and replicating, and the members that have finished can serve as soon as one of them leads.
+/// leader appends the entry of the conversion. Each node applies the log through it and no further, so that its tables stay as
+/// they are while it reads them. It goes on voting and replicating, and the members that have finished can serve as soon as one
+/// of them leads.
 package final class ConversionAgreement: Sendable {
     /// The node can't convert at the entry at which the others have.
     package struct LeftBehind: Error, CustomStringConvertible {

@@ -54,7 +54,7 @@ actor MembershipManager: NodePart {
 
     /// Called when a node asks to be admitted, or a member has moved.
     ///
-    /// - Parameter version: the `ClusterVersion` that it knows. A node that names none is refused.
+    /// - Parameter version: the `ClusterVersion` that it knows.
     func applied(_ applicant: NodeID, address: String, url: String, version: UInt8, timeline: String?) async {
         guard let address = PeerAddress(address) else { return }
         let contact = MemberContact(address: address, url: url)

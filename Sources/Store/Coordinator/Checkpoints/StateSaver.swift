@@ -26,7 +26,7 @@ struct StateSaver {
         schedule = CheckpointSchedule(last: index, bytesBetween: limits.bytesPerCheckpoint)
     }
 
-    /// Starts the schedule anew, with the newest checkpoint at this index.
+    /// Restarts the schedule, with the newest checkpoint at this index.
     mutating func restart(after index: LogIndex) {
         schedule = CheckpointSchedule(last: index, bytesBetween: limits.bytesPerCheckpoint)
     }

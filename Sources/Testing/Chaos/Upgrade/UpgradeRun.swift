@@ -50,6 +50,7 @@ package final class UpgradeRun: LongRun {
     }
 
     private func perform(rounds: Int, needsSnapshots: Bool, isTimed: Bool) async throws {
+        try await storeRulesOfFirstLanguage()
         if needsSnapshots { try await ingestUntilLogsBeginLater() }
         for round in 1...rounds {
             say("round \(round) of \(rounds)")
@@ -74,7 +75,9 @@ package final class UpgradeRun: LongRun {
                 "no payment took more than \(Int(Self.limitMilliseconds)) ms longer than disk and cores",
                 zip(waits, machineWaits).allSatisfy { $0 - $1 <= Self.limitMilliseconds })
         }
+        try await expectNamedRules()
         try await finish()
+        try await expectConvertedRules()
         try await verify("the upgrade is finished")
         try await refuseTheReleased(cluster.nodes[0])
         try await admitNoReleased(cluster.nodes[1])
