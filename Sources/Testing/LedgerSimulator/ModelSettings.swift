@@ -45,7 +45,16 @@ struct ModelSettings: Equatable {
     }
 
     mutating func convertRules() {
-        rules?.replace(LedgerClients.storedCounterEnd, with: LedgerClients.convertedCounterEnd)
+        func converted(_ text: String) -> String {
+            text.replacing(LedgerClients.storedCounterEnd, with: LedgerClients.convertedCounterEnd)
+        }
+        rules = rules.map(converted)
+        for (id, request) in requests {
+            guard case .putRules(let text, let comment, let restores, let expecting)? = request.change else { continue }
+            let change = RegistryChange.putRules(
+                text: converted(text), comment: comment, restores: restores, expecting: expecting)
+            requests[id] = Request(author: request.author, change: change)
+        }
     }
 
     func allows(_ user: UInt64) -> Bool { lists[Allowances.list]?[user] ?? 0 > 0 }

@@ -31,8 +31,8 @@ import Testing
         ("version: 1\nrules: []", "version 1 of the language is gone"),
         ("version: 3\nrules: []", "version must be 2 or left out"),
         ("rules: []\ncounters: {c: {by: user, sum: amount, within: 1d}}", "such as in: EUR"),
-        ("rules: []\ncounters: {c: {by: user, within: 1d, capacity: 500}}", "has no \"capacity\""),
-        ("rules: [{id: a, when: amount > 5 * amounts.euro, points: 1}]", "unknown name"),
+        ("rules: []\ncounters: {c: {by: user, within: 1d, capacity: 500}}", "has no \"capacity\"; remove it"),
+        ("rules: [{id: a, when: amount > 5 * amounts.euro, points: 1}]", "such as 500 EUR"),
     ])
     func aNewTextHasNoStoredForm(text: String, cause: String) {
         let faults = RuleProgram.faults(in: text).map(\.reason)

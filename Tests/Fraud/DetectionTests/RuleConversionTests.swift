@@ -64,6 +64,27 @@ import Testing
         #expect(RuleConversion(text(condition)).text == text(converted))
     }
 
+    @Test func leavesTheImpliedTableInTexts() {
+        func text(five: String, one: String) -> String {
+            """
+            version: 2
+            fields: {note: text}
+            counters: {c: {by: ip, within: 1h, where: amount > \(five)}}
+            rules:
+              - id: a  # 5 * amounts.euro
+                description: above 5 * amounts.euro
+                when: >-
+                  fields.note == "5 * amounts.euro"
+                  or amount > \(five) and fields.note != 'amounts.euro'
+                reason: "amounts.euro is {\(one)}"
+                points: 1
+            """
+        }
+        #expect(
+            RuleConversion(text(five: "5 * amounts.euro", one: "amounts.euro")).text
+                == text(five: "5 EUR", one: "1 EUR"))
+    }
+
     @Test func keepsADeclaredTableOfEuros() {
         let text =
             "version: 2\namounts: {euro: {SEK: 11}}\nrules: [{id: a, when: amount > 5 * amounts.euro, points: 1}]"
@@ -97,6 +118,7 @@ import Testing
               - {id: cap, when: counters.spent >= 90, points: 0.5}
               - {id: busy, when: counters.uses > 5, points: 0.5}
               - {id: usual, when: sum_24h > 500, points: 0.5}
+              - {id: tried, when: is_night, decision: review, priority: 99, mode: shadow}
               - {id: unused, when: is_night, decision: review, priority: 99, mode: "off"}
             """
         let refill = "until the stored payments are counted again"
@@ -104,8 +126,8 @@ import Testing
             RuleConversion(stored).changes == [
                 "rule embargo will block also where large gave a milder decision",
                 "rule large will not override embargo, and will not replace a block by the model or the points",
-                "rule cap will read counters.spent in euros at the cluster's rates, and will see too little in "
-                    + "counters.spent \(refill)",
+                "rule cap will read counters.spent and bare numbers beside it in euros, not in the payment's currency, "
+                    + "and will see too little in counters.spent \(refill)",
                 "rule busy will see too little in counters.uses \(refill)",
                 "rule usual will read sum_24h in euros at the cluster's rates",
             ])

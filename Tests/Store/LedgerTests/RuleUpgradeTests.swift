@@ -44,6 +44,19 @@ import Testing
         #expect(stored.map(\.text) == ["version: 2\n" + Self.rules, "rules: []\ncounters: {c: {by: ip, within: 1h}}"])
     }
 
+    @Test func aRequestThatWaitsAcrossTheFinishCanBeApproved() throws {
+        let business = try Business(version: .v0_5)
+        try business.change(AccessChange.requireApprovals)
+        let change = RegistryChange.putRules(
+            text: "version: 1\n" + Self.rules, comment: "", restores: nil, expecting: nil)
+        let leader = LeaderView(sealer: business.ledger.sealer, members: [1])
+        _ = try business.commit(
+            business.leader.proposeAny(change, by: leader, author: "bea", nowMicroseconds: business.now))
+        try business.change(VersionChange(to: .v0_6))
+        #expect(try business.change(AccessChange.close(request: 1, .approve, note: "")) == .changed)
+        #expect(business.follower.registry.activeRulesText == "version: 2\n" + Self.rules && business.agrees)
+    }
+
     @Test func theLeaderRefusesTheFirstLanguageAfterTheFinish() throws {
         #expect(try Business().put("version: 1\n" + Self.rules).effect == .refused)
     }

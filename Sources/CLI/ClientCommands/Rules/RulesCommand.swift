@@ -151,8 +151,11 @@ extension ChangeResult {
 }
 
 extension RuleVersion: CommandResult {
-    /// The YAML alone.
-    package var text: String { rules ?? "" }
+    /// The YAML alone. Printing adds the last line break again, so that a saved file is the same text.
+    package var text: String {
+        let scalars = (rules ?? "").unicodeScalars
+        return String(scalars.last == "\n" ? scalars.dropLast() : scalars[...])
+    }
 }
 
 extension RuleValidation: CommandResult {

@@ -293,6 +293,10 @@ package struct RuleDocument {
                 fields[name] = value
                 continue
             }
+            if name == "capacity", known == CounterCompiler.keys {
+                note(key, "a counter has no \"capacity\"; remove it, because counters have no such limit")
+                continue
+            }
             let nearest = RuleNames.nearest(to: name, among: known)
             let hint = nearest.map { "did you mean \($0)?" } ?? "expected \(known.joined(separator: ", "))"
             note(key, "\(what) has no \"\(RuleNames.excerpt(name))\"; \(hint)")

@@ -131,6 +131,10 @@ extension RuleExpressionParser {
             let section = scope.counters[name] == nil ? "fields" : "counters"
             return ExpressionError(token.offset, "unknown name \(token.shown); did you mean \(section).\(name)?")
         }
+        if name == "amounts.euro" {
+            return ExpressionError(
+                token.offset, "unknown name \(token.shown); write a number with its currency, such as 500 EUR")
+        }
         let known = RuleVocabulary.names(tables: scope.tables.keys.sorted())
         if let nearest = known.first(where: { $0 + "_id" == name }) ?? RuleNames.nearest(to: name, among: known) {
             return ExpressionError(token.offset, "unknown name \(token.shown); did you mean \(nearest)?")

@@ -19,7 +19,9 @@ extension RuleConversion {
 extension RuleProgram {
     /// In the first language the highest priority counts. Afterwards the strictest decision does, unless a rule approves.
     fileprivate func changesOfPrecedence(for rule: RuleDescription) -> [String] {
-        guard language == .first, let decision = rule.decision, decision != .approve else { return [] }
+        guard language == .first, rule.mode == .live, let decision = rule.decision, decision != .approve else {
+            return []
+        }
         var effects: [String] = []
         let milder = rules.filter { $0.mode == .live && $0.overrides(stricter: rule) }
         if !milder.isEmpty {
@@ -34,19 +36,25 @@ extension RuleProgram {
 
     fileprivate func changesOfValues(for rule: CompiledRule, becoming converted: RuleProgram) -> [String] {
         var inEuros: Set<String> = []
+        var withNewCurrency: Set<String> = []
         var countedAgain: Set<String> = []
         if language == .first {
-            inEuros.formUnion(code.features(from: rule.start, to: rule.end).filter(\.isInEuros).map(\.name))
+            let features = code.features(from: rule.start, to: rule.end).filter(\.isInEuros)
+            inEuros.formUnion(features.map { $0 == .amount ? "feature.amount" : $0.name })
         }
         for instruction in code.instructions[rule.start..<rule.end] where instruction.operation == .counter {
             let before = counters[Int(instruction.index)]
             guard let after = converted.counterNames[before.name].map({ converted.counters[$0] }) else { continue }
-            if after.currency != before.currency { inEuros.insert("counters.\(before.name)") }
+            if after.currency != before.currency { withNewCurrency.insert("counters.\(before.name)") }
             if after.identity != before.identity { countedAgain.insert("counters.\(before.name)") }
         }
         var effects: [String] = []
         if !inEuros.isEmpty {
             effects.append("will read \(inEuros.sorted().joined(separator: ", ")) in euros at the cluster's rates")
+        }
+        if !withNewCurrency.isEmpty {
+            let names = withNewCurrency.sorted().joined(separator: ", ")
+            effects.append("will read \(names) and bare numbers beside it in euros, not in the payment's currency")
         }
         if !countedAgain.isEmpty {
             let names = countedAgain.sorted().joined(separator: ", ")

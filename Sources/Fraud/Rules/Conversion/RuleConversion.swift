@@ -61,14 +61,19 @@ package struct RuleConversion {
     }
 
     private mutating func replaceImpliedEuroTable(in stored: RuleProgram) {
-        guard stored.language == .current, document?.tables.contains(where: { $0.name == "euro" }) == false else {
+        guard stored.language == .current, let document, !document.tables.contains(where: { $0.name == "euro" }) else {
             return
         }
-        // A factor before it becomes the amount, unless that number is itself a divisor.
-        text.replace(/([\/%]\s*|[A-Za-z_.])?(?:([0-9][0-9_.]*) *\* *)?amounts\.euro(?![A-Za-z0-9_])/) { match in
-            let (_, before, factor) = match.output
-            guard let factor else { return "\(before ?? "")1 EUR" }
-            return before.map { "\($0)\(factor) * 1 EUR" } ?? "\(factor) EUR"
+        let expressions = document.rules.map(\.when.node) + document.counters.flatMap(\.entries.values)
+        let reasons = document.rules.compactMap(\.reason?.node)
+        edit { yaml in
+            yaml.rewriting(expressions + reasons) { node, written in
+                let value = node.scalar?.string ?? ""
+                let isReason = reasons.contains {
+                    $0.mark?.line == node.mark?.line && $0.mark?.column == node.mark?.column
+                }
+                return ImpliedEuroTable.replace(in: written, whoseValueIs: value, isReason: isReason)
+            }
         }
     }
 

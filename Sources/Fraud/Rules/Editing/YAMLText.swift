@@ -66,6 +66,18 @@ struct YAMLText {
         return inserting(lineBreak + newLine(in: sequence) + item, at: endOfLine(at: end(of: sequence)))
     }
 
+    /// Replaces each of these values by what `rewrite` makes of its characters, quotes and line breaks included.
+    func rewriting(_ values: [Node], by rewrite: (Node, String) -> String) -> String {
+        var changed = characters
+        // From the end, so that the earlier positions stay.
+        for value in values.filter({ $0.scalar != nil }).sorted(by: { start(of: $0) > start(of: $1) }) {
+            let range = (start(of: value)..<end(of: value)).clamped(to: characters.indices)
+            let written = String(String.UnicodeScalarView(characters[range]))
+            changed.replaceSubrange(range, with: rewrite(value, written).unicodeScalars)
+        }
+        return String(String.UnicodeScalarView(changed))
+    }
+
     /// Adds an entry such as `version: 2` to the top level, before all others.
     func prepending(_ entry: String) -> String {
         if isFlow(root) { return inserting("\(entry), ", at: start(of: root) + 1) }

@@ -52,8 +52,8 @@ final class Upgrade: NodePart {
         let changes = changes
         let change = VersionChange(to: version, timeline: .random())
         let index = LogIndex(try await coordinator.change(change, by: Author(author)).index)
-        history.record(
-            .upgrade, term: replica.overview.status.term, index: index, "from \(before) to \(version) by \(author)")
+        let summary = (["from \(before) to \(version) by \(author)"] + (changes ?? [])).joined(separator: "; ")
+        history.record(.upgrade, term: replica.overview.status.term, index: index, summary)
         logger.notice("the upgrade is finished", metadata: ["version": "\(version)", "index": "\(index)"])
         var receipt = UpgradeReceipt(from: "\(before)", to: "\(version)", index: index.rawValue)
         receipt.changes = changes

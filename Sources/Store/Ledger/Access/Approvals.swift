@@ -122,6 +122,17 @@ public struct Approvals: Sendable, Equatable {
         for index in pending.indices { pending[index].change = pending[index].change?.resealed(by: resealer) }
     }
 
+    /// Converts the texts of rules that wait, as the registry converts those that it has: see `RuleConversion`.
+    mutating func convertRules() {
+        for index in pending.indices {
+            guard case .putRules(let text, let comment, let restores, let expecting)? = pending[index].change else {
+                continue
+            }
+            pending[index].change = .putRules(
+                text: RuleConversion(text).text, comment: comment, restores: restores, expecting: expecting)
+        }
+    }
+
     /// Closes the pending requests that would put an erased user into a list.
     package mutating func erase(_ userKeys: [UInt64], at time: Int64) {
         close(as: .dropped, note: "it names a customer who was erased", at: time) { request in

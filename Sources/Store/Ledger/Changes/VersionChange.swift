@@ -41,6 +41,7 @@ public struct VersionChange: Change {
         }
         if !before.hasTimeline { state.remembered = remembered }
         if isConversion { state.forgetUncountedHits() }
+        if before < .v0_6, version >= .v0_6 { state.approvals.convertRules() }
         state.clusterVersion = version
         if state.activity == nil { state.activity = Activity(startMicroseconds: entry.timeMicroseconds) }
         let isNew = before == .initial && state.transactionCount == 0

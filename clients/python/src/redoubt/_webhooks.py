@@ -40,7 +40,7 @@ def verify_webhook(
         raise ValueError("a secret must be a str that is not empty")
     found = {name.lower(): str(value) for name, value in headers.items()}
     if "webhook-signature" not in found:
-        raise SignatureError("the request has no signature")
+        raise SignatureError("the request has no signature: pass all its headers, with webhook-signature")
     moment, given = found.get("webhook-timestamp", ""), found["webhook-signature"].split()
     message = f"{found.get('webhook-id', '')}.{moment}.".encode(errors="replace") + body
     expected = [b"v1," + base64.b64encode(hmac.digest(_standard_key(one), message, "sha256")) for one in secrets]
