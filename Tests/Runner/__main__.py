@@ -135,7 +135,7 @@ def main() -> int:
         shutil.rmtree(logs, ignore_errors=True)
     logs.mkdir(parents=True, exist_ok=True)
     repeating = [f"--{options.speed}"] * (options.speed != "usual") + ["--seed", str(seed)]
-    declared = skips.declared(is_full=options.speed == "full", is_quick=options.speed == "quick")
+    declared = skips.declared(is_full=options.speed == "full")
     schedule = Schedule(logs, declared, repeating, options.keep_going, progress)
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda *_: schedule.interrupted.set())

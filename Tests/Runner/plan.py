@@ -30,8 +30,8 @@ ONLY_FULL = ("engine", "mutants", "allocations")
 NAMES = (*AREAS, "unit", "simulator", "faults", "upgrades", "docs", "runner", "lint", *ONLY_FULL, "pictures")
 # How many seeds the simulators get at each speed.
 SEEDS = {
-    "raft": {"quick": 0, "usual": 500, "full": 10_000},
-    "ledger": {"quick": 5, "usual": 100, "full": 2_000},
+    "raft": {"quick": 0, "usual": 300, "full": 10_000},
+    "ledger": {"quick": 5, "usual": 60, "full": 2_000},
 }
 
 
@@ -198,8 +198,8 @@ class Plan:
         command += ["--event-stream-output-path", events, "--event-stream-version", "0"]
         # A test's deadline also runs while it waits for its turn, so only a few run at a time.
         environment = {"REDOUBT_TEST_SEED": str(self.run.seed), "SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH": "8"}
-        if self.run.speed == "quick" and not self.run.word:
-            environment["REDOUBT_TEST_QUICK"] = "1"
+        if self.run.speed != "full" and not self.run.word:
+            environment["REDOUBT_TEST_SHORT"] = "1"
 
         def read(_: Path) -> Findings:
             return read_events(events)

@@ -25,12 +25,11 @@ def has_namespaces() -> bool:
     return os.geteuid() == 0 and subprocess.call([*UNSHARE, "true"], stderr=subprocess.DEVNULL) == 0
 
 
-def declared(is_full: bool, is_quick: bool) -> set[str]:
+def declared(is_full: bool) -> set[str]:
     """The reasons that are true of this run."""
     release = Path("/etc/os-release")
     reasons = {
         "only with --full": not is_full,
-        "not with --quick": is_quick,
         NEEDS_ROOT: not has_namespaces(),
         "needs Debian": not release.exists() or "ID=debian" not in release.read_text().splitlines(),
         "needs PgBouncer, which root installs": os.geteuid() != 0,

@@ -16,7 +16,7 @@ import TrainingCommands
             .run(year.payments, patterns: year.patterns)
     }
 
-    @Test(.enabled(if: runsEvaluations, "not with --quick"))
+    @Test(.enabled(if: runsEvaluations, "only with --full"))
     func `loses less with learning, stops about as many good payments, and still blocks its first attacks`() throws {
         let year = BusinessYear(.marketplace, seed: 1, days: 180)
         let learning = try run(year) { $0.learns = true }

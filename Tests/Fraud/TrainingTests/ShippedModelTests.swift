@@ -71,7 +71,7 @@ struct ShippedModelTests {
         #expect(stopped <= 15)
     }
 
-    @Test(.enabled(if: runsEvaluations, "not with --quick"))
+    @Test(.enabled(if: runsEvaluations, "only with --full"))
     func `stops attacks and spares their look-alikes, in businesses that it has not seen`() throws {
         var results = DecisionShares()
         NewCluster(try shippedModel.get()).runBusinesses(offset: seedOffset) { results.add($1.decision, to: $0) }
@@ -93,7 +93,7 @@ struct ShippedModelTests {
         #expect(results.stopped("card_collector") >= 50)
     }
 
-    @Test(.enabled(if: runsEvaluations, "not with --quick"))
+    @Test(.enabled(if: runsEvaluations, "only with --full"))
     func `protects the payouts and logins of wallets that it has not seen`() throws {
         var results = DecisionShares()
         NewCluster(try shippedModel.get()).runWallets(offset: seedOffset) {

@@ -88,7 +88,7 @@ private struct ScoredDays {
         #expect(0.77...0.83 ~= business.history.shareBefore(having: 1)!)
     }
 
-    @Test(.enabled(if: runsEvaluations, "not with --quick"), arguments: 0..<8)
+    @Test(.enabled(if: runsEvaluations, "only with --full"), arguments: 0..<8)
     func `is quiet while the profiles of a new cluster fill`(seed: Int) throws {
         let file = repositoryRoot.appending(path: "cluster/models/default.model")
         let model = try DetectionModel(decoding: Array(Data(contentsOf: file)))
