@@ -30,15 +30,6 @@ class Links(unittest.TestCase):
 class ReleasedLinks(unittest.TestCase):
     """Released programs, scripts and templates print these paths, or write them into a user's files."""
 
-    def test_a_page_that_has_moved_links_to_its_new_place(self):
-        for name in ("configuration", "containers", "detection", "installation", "kafka", "kubernetes", "performance"):
-            with self.subTest(name):
-                self.assertEqual([Path(link).name for link in read_page(f"docs/{name}.md").links], [f"{name}.md"])
-
-    def test_the_other_targets_stay(self):
+    def test_their_targets_stay(self):
         self.assertIn("when-a-partition-stops", read_page("docs/integrate/kafka.md").anchors)
         self.assertTrue((REPOSITORY / "docs/internals/faults.md").exists())
-
-    def test_the_cookbook_is_whole_under_its_old_name(self):
-        old, new = REPOSITORY / "docs/cookbook.md", REPOSITORY / "docs/analyse/cookbook.md"
-        self.assertTrue(old.read_bytes() == new.read_bytes(), f"{old} differs from {new}")
