@@ -97,7 +97,8 @@ class Plan:
         simulators = list(self._simulators()) * self._wants("simulator")
         # The longest ones come last in the list, and should begin first.
         scenarios = list(faults.scenarios(self.run))[::-1] if self._wants("faults") else []
-        scenarios[:0] = [faults.disasters(self.run)] * (self._wants("faults") and self.run.word in "disasters")
+        wants_disasters = self.run.word in "disasters" and (is_full or bool(self.run.word))
+        scenarios[:0] = [faults.disasters(self.run)] * (self._wants("faults") and wants_disasters)
         upgrades = list(faults.upgrades(self.run)) * self._wants("upgrades")
         last = [self._docs("commands", "check_commands.py")] * (self._wants("docs") and self.run.word in "commands")
         last += lints.values()

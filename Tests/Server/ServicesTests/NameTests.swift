@@ -123,12 +123,12 @@ import Testing
 
         try await node.putOld("blocked_users", [old])
         #expect(try await decision(["user_id": old], node) == .approve)
-        let respelling = try ListRespelling.nextChange(
-            in: node.coordinator.known(\.registry), sealer: node.coordinator.sealer)
-        _ = try await node.coordinator.change(try #require(respelling))
-        #expect(
-            try ListRespelling.nextChange(in: node.coordinator.known(\.registry), sealer: node.coordinator.sealer)
-                == nil)
+        func nextRespelling() async throws -> RegistryChange? {
+            let registry = try await node.coordinator.control(.linearizable).registry
+            return try ListRespelling.nextChange(in: registry, sealer: node.coordinator.sealer)
+        }
+        _ = try await node.coordinator.change(try #require(try await nextRespelling()))
+        #expect(try await nextRespelling() == nil)
         #expect(try await decision(["user_id": old], node) == .block)
         // Both spellings get the end.
         let end = DetectionChange.addToList(

@@ -200,6 +200,7 @@ class OwnModels(ImportTest):
         self.assertTrue(table["counters.orders"].notna().all())
         self.assertIn("erasure", warnings)
 
+    @only_full
     def test_an_export_has_no_later_outcome_and_no_later_list_entry(self) -> None:
         cluster = self.up()
         rules = (

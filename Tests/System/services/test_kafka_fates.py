@@ -5,6 +5,7 @@ import time
 
 from clusters import ClusterTest
 from confluent_kafka import Producer
+from programs import only_full
 from waiting import eventually
 
 FATES = ("stored", "repeated", "filtered", "tombstones", "erased", "dead_letters", "gaps")
@@ -50,6 +51,7 @@ class FateTest(ClusterTest):
     def letters(self):
         return self.nodes.ask("GET", "/pipeline/dead-letters")["letters"]
 
+    @only_full
     def test_two_tables_are_read_again_after_an_erasure(self):
         nodes = self.nodes = self.cluster(kafka={"topics": TABLES, "payment_wait_seconds": 1})
         nodes.script("up", "--no-model", "--kafka", "mock")

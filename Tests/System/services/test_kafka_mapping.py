@@ -94,6 +94,7 @@ class MappingTest(ClusterTest):
         eventually("the outcome", lambda: '"outcome":"declined"' in nodes.request("GET", "/transactions/o-5")[1])
         self.assertEqual((nodes.stored(), self.letters()), (3, [7, 8]))
 
+    @only_full
     def test_an_update_does_not_bring_an_erased_payment_back(self):
         nodes = self.nodes = self.cluster(kafka=RIGHT)
         nodes.script("up", "--no-model", "--kafka", "mock")
@@ -139,6 +140,7 @@ class MappingTest(ClusterTest):
         self.assertNotIn("eve@", json.dumps(letter))
         self.assertEqual(self.replay(), {"cut": 1})
 
+    @only_full
     def test_an_update_keeps_the_decided_values_and_brings_its_outcome(self):
         nodes = self.nodes = self.cluster(kafka=RIGHT)
         nodes.script("up", "--no-model", "--kafka", "mock")

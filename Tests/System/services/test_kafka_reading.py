@@ -6,6 +6,7 @@ import signal
 
 from clusters import ClusterTest
 from confluent_kafka import Producer
+from programs import only_full
 from waiting import eventually
 
 TOPICS = [
@@ -28,6 +29,7 @@ class ReadingTest(ClusterTest):
     def count(self, table):
         return int(self.nodes.query(f"SELECT count(*) FROM {table}"))
 
+    @only_full
     def test_reports_wait_through_an_election_and_lost_brokers_show(self):
         nodes = self.nodes = self.cluster(kafka={"topics": TOPICS, "payment_wait_seconds": 3_600})
         nodes.script("up", "--no-sample", "--kafka", "mock")

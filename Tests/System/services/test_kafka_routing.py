@@ -72,6 +72,7 @@ class RoutingTest(ClusterTest):
         self.assertEqual(cluster.redoubt("verify")["transactions"], stored)
         self.assertEqual(cluster.ask("GET", "/pipeline/dead-letters")["letters"], [])
 
+    @only_full
     def test_decisions_are_complete_and_in_order_across_an_election(self) -> None:
         cluster = self.up()
         self.assertIsNone(cluster.ask("GET", "/pipeline")["producer"])

@@ -106,6 +106,7 @@ class Learning(ClusterTest):
         # The last nine are younger than any fraud was at its report, so they don't count as honest yet.
         self.assertIn("trained on 291 payments", step["detail"])
 
+    @only_full
     def test_a_training_ends_if_its_node_has_died_before_it_began(self):
         cluster = self.taught()
         model = self.folder / "own.model"
