@@ -63,8 +63,8 @@ def seed_of_commit() -> int:
 
 @contextmanager
 def reserved_ports(offset: int) -> Iterator[None]:
-    """PostgreSQL's ports are among those that the kernel gives to outgoing connections, unless a socket is bound there.
-    A server can still listen on them."""
+    """With a low offset, as that of the stored clusters, PostgreSQL's ports are among those that the kernel gives to
+    outgoing connections, unless a socket is bound there. A server can still listen on them."""
     offsets = [*range(offset, offset + PORTS_OF_AN_AREA * (len(AREAS) + 1), 10), STORED_OFFSET]
     with ExitStack() as sockets:
         for port in (54_330 + one + node for one in offsets for node in range(1, 5)):
