@@ -97,7 +97,6 @@ class Controllers(DeploymentTest):
         for ordinal in range(3):
             self.see_log(ordinal, '"message":"node started"')
         self.redoubt("cluster", "status")
-        self.redoubt("model", "push", "/opt/redoubt/cluster/models/default.model", "--activate")
         self.check_nothing_is_lost()
         self.assertEqual(self.cluster()["membership"], before)
 

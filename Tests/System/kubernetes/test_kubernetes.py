@@ -13,6 +13,9 @@ from waiting import eventually
 
 
 class Kubernetes(DeploymentTest):
+    def test_a_cluster_begins_with_the_model_that_ships(self) -> None:
+        eventually("an active model", lambda: (self.ask("/models") or {}).get("active"))
+
     def test_a_drain_of_the_leaders_pod_hands_over_and_keeps_the_member(self) -> None:
         before = self.cluster()
         leader = before["leader"] - 1
