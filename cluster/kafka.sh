@@ -188,6 +188,7 @@ tell_of_kafka() {
     read_kafka || return 0
     [[ $KAFKA_KIND != mock ]] || mock="MOCK brokers, not Kafka; their records are lost when they end: "
     say "Kafka: $mock$KAFKA_BROKERS"
-    say "  redoubt kafka produce --records 1000 --rate 200 --window 5000 puts payments on the topic $KAFKA_TOPIC"
+    say "  redoubt kafka produce --records 1000 --rate 200 --window 5000 puts made-up payments on the topic $KAFKA_TOPIC."
+    say "  For a cluster that has payments, such as the sample, add --yes."
     say
 }

@@ -352,7 +352,8 @@ wait_version() {
 # json_text NAME JSON: the first text of that name; nothing if there is none.
 json_text() { if [[ $2 =~ \"$1\":\"([^\"]*) ]]; then echo "${BASH_REMATCH[1]}"; fi; }
 
-# Gives a running cluster the model that comes with the program, once, unless it has ever had an active one.
+# Gives a running cluster the model that comes with the program, once, unless it has ever had an active one. The node
+# tries it on the latest payments, and only a person confirms a drastic change.
 push_model() {
     local model=$REPOSITORY/cluster/models/default.model answer chosen='"role" *: *"active"'
     [[ -r $model && ! -e $BASE/model-pushed ]] || return 0
@@ -360,13 +361,57 @@ push_model() {
     if [[ ! $answer =~ $chosen ]]; then
         say "Sending the model that comes with the program"
         if ! answer=$("$BINARY" model push "$model" --activate 2>&1); then
-            [[ $answer == *upgrade?finish* ]] || fail "the model was not taken: $answer"
-            say "  the cluster takes it when its upgrade is finished: run this again after redoubt cluster upgrade finish"
+            case $answer in
+            *upgrade?finish*)
+                say "  the cluster takes it when its upgrade is finished: run this again after redoubt cluster upgrade finish"
+                ;;
+            *--yes*) say "  the cluster wants a confirmation. To see why: redoubt model push $(printf %q "$model") --activate" ;;
+            *) fail "the model was not taken: $answer" ;;
+            esac
             return 0
         fi
         say "  $answer"
     fi
     : >"$BASE/model-pushed"
+}
+
+# --- Made-up payments ---
+#
+# No undo covers them, so they go only into a cluster that has no other payments. The cluster itself is asked: a run that
+# was interrupted can then go on, unless real payments have come since.
+
+showcase_merchant() { echo "kiosk-$(<"$BASE/cluster-id")"; }
+
+# count_found QUERY: how many payments of a local cluster the first page of that search has.
+count_found() {
+    local answer
+    answer=$(node_get "${NODES[0]}" "/transactions?$1" 2>&1) || true
+    [[ $answer == *'"transactions"'* ]] || fail "node ${NODES[0]} does not say which payments it has: $answer"
+    { grep -oE 'txn_[0-9A-Z]+' <<<"$answer" || true; } | sort -u | wc -l
+}
+
+# The sample is one batch, so one of its payments shows that all are there.
+has_sample() {
+    local found
+    [[ -e $BASE/sample-time ]] || return 1
+    found=$(count_found "user_id=felix.silva&device_id=phone-7777&limit=1") || exit 1
+    ((found > 0))
+}
+
+# Whether a local cluster has a payment that neither cluster/sample nor cluster/showcase has posted. Needs its env.
+has_real_payments() {
+    local made_up stored
+    # After this linearizable read the node's PostgreSQL has all payments.
+    made_up=$(count_found "merchant_id=$(showcase_merchant)&limit=100") || exit 1
+    if has_sample; then made_up=$((made_up + $("$REPOSITORY/cluster/sample" --print | wc -l))); fi
+    stored=$("$(postgres_programs)/psql" "${REDOUBT_DATABASES%% *}" -X -At \
+        -c "SELECT count(*) FROM (SELECT FROM transactions LIMIT $((made_up + 1))) AS first") ||
+        fail "the PostgreSQL of node ${NODES[0]} does not say how many payments it has"
+    ((stored > made_up))
+}
+
+refuse_made_up_payments() {
+    fail "this cluster has payments. Made-up ones would distort its profiles, figures and training, and can't be taken back"
 }
 
 # Gives a running cluster the list that belongs to the sample payments, unless it has one of that name.
