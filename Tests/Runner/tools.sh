@@ -115,7 +115,7 @@ install_test_packages() {
     if [[ $* == *lint* || $* == *system* ]] && ! command -v npm >/dev/null; then more+=(nodejs npm); fi
     if [[ $* == *system* ]]; then
         python3 -c 'import ensurepip' 2>/dev/null || more+=(python3-venv)
-        if [[ $* == *full* ]] && ! command -v java >/dev/null; then more+=(default-jre-headless); fi
+        command -v javac >/dev/null || more+=(default-jdk-headless)
         more+=(git dpkg-dev binutils xz-utils systemd)
         if grep -qsx ID=debian /etc/os-release; then more+=(chromium-headless-shell); fi
         if ((EUID == 0)); then more+=(pgbouncer jq procps); fi

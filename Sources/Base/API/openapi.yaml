@@ -42,7 +42,7 @@ paths:
         `kafka.posts: topic` the payment goes through Kafka first. Requests with an
         Idempotency-Key, either reference, both a transaction_id and an outcome, or `Prefer: wait` bypass Kafka.
         A repetition may add an outcome, and with it outcome_code, provider_reference and further fields. They are added
-        to the stored transaction, and the answer has the first decision.
+        to the stored transaction, and the answer has the first decision. The body may have 1 MiB.
       parameters:
         - $ref: "#/components/parameters/IdempotencyKey"
         - $ref: "#/components/parameters/Prefer"
@@ -62,10 +62,7 @@ paths:
             Preference-Applied: { schema: { const: wait } }
           content:
             application/json:
-              schema:
-                oneOf:
-                  - { $ref: "#/components/schemas/Result" }
-                  - { $ref: "#/components/schemas/DryRun", x-only-with: query dry_run }
+              schema: { $ref: "#/components/schemas/PaymentAnswer" }
         "202":
           description: Committed.
           content:
@@ -217,20 +214,25 @@ paths:
             schema: { type: string }
       responses:
         "200":
-          description: "Committed and decided (with `Prefer: wait`)."
+          description: "Committed and decided (with `Prefer: wait`). The type also fits the answer 202, for generated clients."
           content:
             application/json:
               schema:
                 type: object
-                required: [status, accepted, duplicates, results]
+                required: [status, accepted, duplicates]
                 properties:
-                  status: { const: done }
+                  status: { enum: [done, processing], description: With status 200 always done. }
                   warnings: { $ref: "#/components/schemas/FieldWarnings" }
                   accepted: { type: integer }
                   duplicates: { type: integer }
                   results:
+                    description: With status 200 always present.
                     type: array
                     items: { $ref: "#/components/schemas/Result" }
+                  transaction_ids:
+                    description: Only with status 202.
+                    type: array
+                    items: { $ref: "#/components/schemas/TransactionID" }
         "202":
           description: Committed.
           content:
@@ -981,7 +983,8 @@ paths:
       operationId: getRules
       summary: Returns the rules. Role viewer.
       description: >-
-        The answer is JSON, or YAML with `Accept: application/yaml`.
+        The answer is JSON, or YAML with `Accept: application/yaml`. The YAML begins with a comment that names its version,
+        so that PUT /rules can refuse to undo a later change.
       parameters:
         - name: version
           in: query
@@ -1010,7 +1013,9 @@ paths:
       summary: Replaces the rules. Role supervisor.
       description: >-
         The text is checked first. The problem urn:redoubt:problem:invalid-rules names line and column. At most
-        256 KiB.
+        256 KiB. Rules are also invalid if they declare an existing list with another kind, or compare `amount` with a bare
+        number other than 0 without testing `currency`: write `500 EUR`. Without If-Match, a text that begins with the comment
+        of GET /rules is a 412 if it would undo a later change.
       parameters:
         - name: comment
           in: query
@@ -1022,6 +1027,7 @@ paths:
         - $ref: "#/components/parameters/IfNoneMatch"
         - $ref: "#/components/parameters/IdempotencyKey"
         - $ref: "#/components/parameters/Trial"
+        - $ref: "#/components/parameters/Confirm"
       requestBody:
         required: true
         content:
@@ -1070,6 +1076,7 @@ paths:
         - $ref: "#/components/parameters/IfNoneMatch"
         - $ref: "#/components/parameters/IdempotencyKey"
         - $ref: "#/components/parameters/Trial"
+        - $ref: "#/components/parameters/Confirm"
       requestBody:
         required: false
         content:
@@ -1275,12 +1282,13 @@ paths:
       tags: [rules]
       operationId: putRates
       summary: Replaces all own exchange rates. Role supervisor.
-      description: Other currencies get their built-in rates. Counters that convert money are filled again.
+      description: Other currencies get their built-in rates. Each payment keeps the rate of its time, so counters stay as they are.
       parameters:
         - $ref: "#/components/parameters/IfMatch"
         - $ref: "#/components/parameters/IfNoneMatch"
         - $ref: "#/components/parameters/IdempotencyKey"
         - $ref: "#/components/parameters/Trial"
+        - $ref: "#/components/parameters/Confirm"
       requestBody:
         required: true
         content:
@@ -1802,12 +1810,14 @@ paths:
       tags: [lists]
       operationId: putList
       summary: Creates a list or replaces all its entries. Role supervisor.
+      description: Another kind than the active rules declare for this name is a 409 of the type urn:redoubt:problem:list-kind-differs.
       parameters:
         - $ref: "#/components/parameters/Name"
         - $ref: "#/components/parameters/IfMatch"
         - $ref: "#/components/parameters/IfNoneMatch"
         - $ref: "#/components/parameters/IdempotencyKey"
         - $ref: "#/components/parameters/Trial"
+        - $ref: "#/components/parameters/Confirm"
       requestBody:
         required: true
         content:
@@ -1836,6 +1846,7 @@ paths:
         - $ref: "#/components/parameters/IfNoneMatch"
         - $ref: "#/components/parameters/IdempotencyKey"
         - $ref: "#/components/parameters/Trial"
+        - $ref: "#/components/parameters/Confirm"
       responses:
         "200": { $ref: "#/components/responses/ChangedOrTried" }
         "202": { $ref: "#/components/responses/Pending" }
@@ -1859,6 +1870,7 @@ paths:
         - $ref: "#/components/parameters/IfNoneMatch"
         - $ref: "#/components/parameters/IdempotencyKey"
         - $ref: "#/components/parameters/Trial"
+        - $ref: "#/components/parameters/Confirm"
       requestBody:
         required: true
         content:
@@ -1888,6 +1900,7 @@ paths:
         - $ref: "#/components/parameters/IfNoneMatch"
         - $ref: "#/components/parameters/IdempotencyKey"
         - $ref: "#/components/parameters/Trial"
+        - $ref: "#/components/parameters/Confirm"
       requestBody:
         required: true
         content:
@@ -1918,6 +1931,7 @@ paths:
         - $ref: "#/components/parameters/IfNoneMatch"
         - $ref: "#/components/parameters/IdempotencyKey"
         - $ref: "#/components/parameters/Trial"
+        - $ref: "#/components/parameters/Confirm"
       requestBody:
         required: true
         content:
@@ -1949,6 +1963,7 @@ paths:
         - $ref: "#/components/parameters/IfNoneMatch"
         - $ref: "#/components/parameters/IdempotencyKey"
         - $ref: "#/components/parameters/Trial"
+        - $ref: "#/components/parameters/Confirm"
       responses:
         "200": { $ref: "#/components/responses/ChangedOrTried" }
         "202": { $ref: "#/components/responses/Pending" }
@@ -1971,6 +1986,7 @@ paths:
         - $ref: "#/components/parameters/IfNoneMatch"
         - $ref: "#/components/parameters/IdempotencyKey"
         - $ref: "#/components/parameters/Trial"
+        - $ref: "#/components/parameters/Confirm"
       responses:
         "200": { $ref: "#/components/responses/ChangedOrTried" }
         "202": { $ref: "#/components/responses/Pending" }
@@ -2113,6 +2129,7 @@ paths:
         - $ref: "#/components/parameters/IfNoneMatch"
         - $ref: "#/components/parameters/IdempotencyKey"
         - $ref: "#/components/parameters/Trial"
+        - $ref: "#/components/parameters/Confirm"
       responses:
         "200": { $ref: "#/components/responses/ChangedOrTried" }
         "202": { $ref: "#/components/responses/Pending" }
@@ -2173,6 +2190,7 @@ paths:
         - $ref: "#/components/parameters/IfNoneMatch"
         - $ref: "#/components/parameters/IdempotencyKey"
         - $ref: "#/components/parameters/Trial"
+        - $ref: "#/components/parameters/Confirm"
       responses:
         "200": { $ref: "#/components/responses/ChangedOrTried" }
         "202": { $ref: "#/components/responses/Pending" }
@@ -3318,8 +3336,12 @@ paths:
       tags: [data]
       operationId: setRetention
       summary: Sets the policy. Deleting begins at once. Role operator.
+      description: >-
+        A policy that would delete something at once needs the header Redoubt-Confirm. Without it the answer is a 409 of
+        the type urn:redoubt:problem:confirmation-needed, whose detail says what would be deleted.
       parameters:
         - $ref: "#/components/parameters/IdempotencyKey"
+        - $ref: "#/components/parameters/Confirm"
       requestBody:
         required: true
         content:
@@ -4385,6 +4407,14 @@ components:
       in: query
       description: Tries the change on the latest 1,000 payments, and changes nothing. A node makes two such trials at a time.
       schema: { type: boolean, default: false }
+    Confirm:
+      name: Redoubt-Confirm
+      in: header
+      description: >-
+        `true` confirms a change, and no trial runs. Without it the node first tries a change of rules, rates, a list or the
+        active model. If the trial has `needs_confirmation`, or the change can't be tried, nothing changes: the answer is a
+        409 of the type urn:redoubt:problem:confirmation-needed, with the `trial` if there is one.
+      schema: { type: boolean, default: false }
     Shard:
       name: Redoubt-Shard
       in: header
@@ -4498,10 +4528,7 @@ components:
           schema: { type: string }
       content:
         application/json:
-          schema:
-            oneOf:
-              - { $ref: "#/components/schemas/ChangeReceipt" }
-              - { $ref: "#/components/schemas/ChangeTrial", x-only-with: query dry_run }
+          schema: { $ref: "#/components/schemas/ChangeAnswer" }
     Pending:
       description: Four eyes are on. Nothing has changed yet; the request waits for a second person.
       headers:
@@ -4564,8 +4591,8 @@ components:
         The cluster's present state does not allow it; the detail says what to do. The types are urn:redoubt:problem:
         and one of change-under-way, not-caught-up, node-not-waiting, member-unknown, member-alive, already-member,
         last-voter, quorum-at-risk, too-many-members, transfer-under-way, transfer-failed, in-maintenance,
-        upgrade-under-way and upgrade-not-finished; of rules, lists and models
-        model-changed, model-in-use, too-many-models, too-many-lists, list-kind-differs, suggestions-under-way, no-earlier-model and
+        upgrade-under-way and upgrade-not-finished; of rules, rates, lists, models and retention
+        confirmation-needed (see the header Redoubt-Confirm), model-changed, model-in-use, too-many-models, too-many-lists, list-kind-differs, suggestions-under-way, no-earlier-model and
         backtest-under-way; of imports undo-under-way; of streams too-many-streams; of alerts alert-changed; of webhooks too-many-webhooks; of four
         eyes approval-closed, approval-stale, second-person-needed, not-your-request and too-many-approvals; of tokens
         too-many-revocations; of keys and erasure key-missing, legal-hold and too-many-holds. idempotency-key-reused means
@@ -4720,17 +4747,20 @@ components:
       description: >-
         A payment or another event.
         An optional field is absent if it is null, blank, an empty array or object, or one of GET /placeholders.
+        An optional value that can't be used is cut or dropped, and named in the answer's `warnings`: one that is too long, has
+        control characters, invalid UTF-8 or the wrong type, or is no `ip`, `country` or `channel`. So the lengths here are no
+        reason for a client to refuse a payment. A 422 is left for a wrong `amount`, `currency`, `kind`, `outcome`,
+        `transaction_id` or `occurred_at`, a missing `merchant`, and an unknown or repeated member. POST /import refuses every
+        unusable value.
       type: object
       additionalProperties: false
       properties:
         user_id:
           type: [string, integer, "null"]
-          minLength: 1
-          maxLength: 128
           description: >-
-            An integer of any size is the same id as its digits in a string, and answers have that string. It is written
-            without a fraction or an exponent: 12345.0 is refused. The same holds for merchant_id, device_id, reference
-            and outcome_code. Absent for a guest.
+            Absent for a guest. An id of more than 128 characters is shortened, always in the same way. An integer of any size
+            is the same id as its digits in a string, and answers have that string. It is written without a fraction or an
+            exponent: 12345.0 is no id. The same holds for integers in merchant_id, device_id, reference and outcome_code.
         amount:
           description: >-
             A decimal number without a sign, exact to the currency's minor unit. A string or a number; never rounded.
@@ -4742,20 +4772,18 @@ components:
         currency:
           type: [string, "null"]
           description: A code of ISO 4217, required with an amount. A currency that has ended is taken for payments of its time.
-        merchant: { type: [string, "null"], minLength: 1, maxLength: 256, description: Required for the kind payment. }
+        merchant: { type: [string, "null"], description: Required for the kind payment. Up to 256 characters. }
         location:
           type: [string, "null"]
-          minLength: 1
-          maxLength: 256
           description: >-
-            Without the field country, a country after the last comma counts: "Berlin, DE". It is unknown if it may be a
+            Up to 256 characters. Without the field country, a country after the last comma counts: "Berlin, DE". It is unknown if it may be a
             state or province: "San Francisco, CA".
         occurred_at:
           type: [string, "null"]
           format: date-time
           description: The time of arrival if absent. At most a day after the arrival.
-        merchant_id: { type: [string, integer, "null"], minLength: 1, maxLength: 128 }
-        device_id: { type: [string, integer, "null"], minLength: 1, maxLength: 128 }
+        merchant_id: { type: [string, integer, "null"], description: Up to 128 characters. }
+        device_id: { type: [string, integer, "null"], description: Up to 128 characters. }
         ip: { type: [string, "null"], description: An IPv4 or IPv6 address. A port and brackets are dropped. }
         channel: { enum: [card_present, online, mobile, atm, transfer, other, merchant_initiated, null] }
         transaction_id:
@@ -4765,36 +4793,60 @@ components:
             - { type: "null" }
         reference:
           type: [string, integer, "null"]
-          minLength: 1
-          maxLength: 128
           description: >-
             Your own id of this attempt, in any form but that of a transaction_id. A repetition with the same content is
             a duplicate and gets the first id. Other content is a 409 of the type urn:redoubt:problem:reference-reused.
+            One of more than 128 characters is shortened, always in the same way.
         country:
           type: [string, integer, "null"]
           description: 'A country of ISO 3166: "US", "USA", 840 or "United States".'
         kind: { enum: [payment, refund, incoming, payout, login, signup, account_change, null], default: payment }
         provider_reference:
           type: [string, integer, "null"]
-          maxLength: 128
           description: >-
             The id at your payment provider, not in the form of a transaction_id. It names the transaction wherever a
-            reference does, and no other transaction may have it as either.
+            reference does, and no other transaction may have it as either. Up to 128 characters.
         outcome: { enum: [authorised, authorized, declined, null], description: If it is known already. }
-        outcome_code: { type: [string, integer, "null"], minLength: 1, maxLength: 64, description: Needs an outcome. }
+        outcome_code: { type: [string, integer, "null"], description: Needs an outcome. Up to 64 characters. }
         fields:
           type: [object, "null"]
           description: >-
             Your own data: at most 64 values of at most 1,024 characters, and 16 KiB with their names. A name has 1 to 64
             ASCII letters, digits and underscores. Null is the same as absent. A value that contradicts the type that
             the active rules declare is stored, counts as unknown, and gets a warning.
-          propertyNames: { pattern: "^[A-Za-z0-9_]{1,64}$" }
-          additionalProperties: { type: [string, number, boolean, "null"], maxLength: 1024 }
+          additionalProperties: { type: [string, number, boolean, "null"] }
       examples:
         - { user_id: u-1001, amount: "42.50", currency: EUR, merchant: Bakery, location: "Berlin, DE" }
         - { user_id: 12345, amount: 1500.00, currency: USD, merchant: Online Store, location: "New York, US" }
         - { reference: order-1001, amount: "49.90", currency: USD, merchant: Shop, country: US, fields: { card: fp_9a1, prepaid: true } }
         - { kind: login, user_id: 12345, ip: 192.0.2.7, outcome: declined, outcome_code: wrong_password }
+    PaymentAnswer:
+      description: >-
+        A Result, or with `dry_run=true` a DryRun. Those types explain the fields and say which are always present.
+        Generated clients need one type for all answers of a route, so it also has the `status` of the answer 202.
+      type: object
+      properties:
+        transaction_id: { $ref: "#/components/schemas/TransactionID" }
+        decision:
+          description: "Absent without `Prefer: wait`, and null for a duplicate whose decision is not available. Neither is an approval."
+          oneOf:
+            - { $ref: "#/components/schemas/Decision" }
+            - { type: "null" }
+        score: { type: [number, "null"], minimum: 0, maximum: 1 }
+        reasons:
+          oneOf:
+            - { $ref: "#/components/schemas/Reasons" }
+            - { type: "null" }
+        alert: { type: boolean }
+        observed_decision: { $ref: "#/components/schemas/Decision" }
+        engine: { $ref: "#/components/schemas/Engine" }
+        scores: { $ref: "#/components/schemas/Scores" }
+        duplicate: { type: boolean }
+        warnings: { $ref: "#/components/schemas/FieldWarnings" }
+        country: { type: [string, "null"] }
+        reference: { type: string }
+        dry_run: { type: boolean }
+        status: { const: processing }
     Result:
       type: object
       required: [transaction_id, decision, score, reasons, duplicate]
@@ -4821,7 +4873,7 @@ components:
         country: { type: [string, "null"], description: The two-letter code of the country that was understood. }
         reference: { type: string }
     FieldWarnings:
-      description: One for each own field that does not fit its declared type. Absent if there is none.
+      description: One for each value that was cut or dropped, and for each own field that does not fit its declared type. Absent if there is none.
       type: array
       items:
         type: object
@@ -4868,8 +4920,9 @@ components:
         outcome_code: { type: string }
         fields:
           type: object
-          description: Viewers get `***` for each value.
-          additionalProperties: { type: [string, number, boolean] }
+          description: Each value is a string, a number or a boolean. Viewers get `***` for each.
+          # With a list of types, generated Java reads the string "01234" as a number.
+          additionalProperties: {}
         occurred_at: { type: string, format: date-time }
         accepted_at: { type: string, format: date-time }
         log_index: { type: integer }
@@ -4930,7 +4983,7 @@ components:
       type: object
       required: [kind, detail, takes_out_of_service]
       properties:
-        kind: { type: string, examples: [log_disk, state, database, clock, content, unchecked, lock, log_time, one_device, one_ip, shard, kafka, state_room, disk_room, job, token_refused, token_expires, no_leader, member_away, two_voters, observing, no_payments, no_backup, backup, retention, paused] }
+        kind: { type: string, examples: [log_disk, state, database, clock, content, unchecked, lock, log_time, one_device, one_ip, shard, kafka, state_room, disk_room, job, token_refused, token_expires, no_leader, member_away, two_voters, observing, no_model, no_payments, no_backup, backup, retention, paused] }
         detail: { type: string }
         next_step: { type: string, description: What to do about it. }
         takes_out_of_service: { type: boolean, description: The node is not ready and does not lead. }
@@ -5038,6 +5091,9 @@ components:
         status: { type: integer }
         detail: { type: string }
         request_id: { type: string, description: Names an internal error in the node's log. }
+        trial:
+          $ref: "#/components/schemas/ChangeTrial"
+          description: With the type confirmation-needed. Absent for retention, and if the change could not be tried.
         shard: { type: integer, description: "With status 421: the shard of the first foreign customer." }
         own_shard: { type: integer, description: "With status 421: this cluster's." }
         shards: { type: integer, description: "With status 421: the number of clusters." }
@@ -5232,15 +5288,41 @@ components:
         model: { $ref: "#/components/schemas/ModelID" }
         warnings: { type: array, items: { $ref: "#/components/schemas/RuleWarning" }, description: "For rules, rates, models and lists. The entries of a list count as its lines." }
         removed_rules: { type: array, items: { type: string }, description: The ids of the rules that the change has removed. }
+        trial:
+          $ref: "#/components/schemas/ChangeTrial"
+          description: If the node has tried the change first.
+    ChangeAnswer:
+      description: >-
+        A ChangeReceipt, or with `dry_run=true` a ChangeTrial. Those types explain the fields and say which are always present.
+        Generated clients need one type for all answers of a route, so it also has the fields of the answer 202.
+      type: object
+      properties:
+        version: { type: integer }
+        changed: { type: boolean }
+        log_index: { type: integer }
+        model: { $ref: "#/components/schemas/ModelID" }
+        warnings: { type: array, items: { $ref: "#/components/schemas/RuleWarning" } }
+        removed_rules: { type: array, items: { type: string } }
+        trial: { $ref: "#/components/schemas/ChangeTrial" }
+        payments: { type: integer }
+        today: { $ref: "#/components/schemas/TrialDecisions" }
+        with_change: { $ref: "#/components/schemas/TrialDecisions" }
+        stricter: { type: integer }
+        drastic: { type: boolean }
+        needs_confirmation: { type: boolean }
+        not_tried: { type: array, items: { type: string } }
+        status: { const: pending }
+        approval: { type: integer }
     ChangeTrial:
       type: object
-      required: [payments, today, with_change, stricter, drastic, not_tried, warnings]
+      required: [payments, today, with_change, stricter, drastic, needs_confirmation, not_tried, warnings]
       properties:
         payments: { type: integer, description: How many of the latest payments and other events were tried. }
         today: { $ref: "#/components/schemas/TrialDecisions" }
         with_change: { $ref: "#/components/schemas/TrialDecisions" }
         stricter: { type: integer, description: "Those that only the change stops, or that only the change blocks." }
-        drastic: { type: boolean, description: Whether a person should confirm the change. }
+        drastic: { type: boolean, description: Whether the change alters the decisions drastically. }
+        needs_confirmation: { type: boolean, description: "The change is drastic, a rate or the model is implausible, or `not_tried` is not empty. It then needs the header Redoubt-Confirm." }
         not_tried: { type: array, items: { type: string }, description: "Counters and features of the changed rules that need more history than a trial has. The numbers may then be far off, and only a backtest can tell." }
         warnings: { type: array, items: { $ref: "#/components/schemas/RuleWarning" }, description: "What speaks against the rates, the model or the entries themselves." }
     TrialDecisions:
@@ -5279,6 +5361,10 @@ components:
         closed_at: { type: string, format: date-time }
         reason: { type: string }
         version: { type: integer, description: Of what was changed. }
+        trial:
+          $ref: "#/components/schemas/ChangeTrial"
+          description: "Only in GET /approvals/{id}: a pending change of rules, rates, a list or the model, tried on the latest payments."
+        trial_failure: { type: string, description: "In place of `trial`: why the change could not be tried." }
         details:
           description: Of a pending change of rules or lists.
           type: object
@@ -6397,18 +6483,13 @@ components:
         reason: { type: string }
         detail: { type: string }
         content:
-          description: The record as received, or the payment whose id belongs to another one.
-          oneOf:
-            - type: object
-              required: [key, value, value_bytes, cut]
-              properties:
-                key: { type: [string, "null"] }
-                key_base64: { type: string, description: Where the key is no UTF-8. }
-                value: { type: [string, "null"] }
-                value_base64: { type: string, description: Where the value is no UTF-8. }
-                value_bytes: { type: integer, description: Of the value as it came. }
-                cut: { type: boolean, description: Something was too long to be kept. }
-            - type: object
-              required: [transaction]
-              properties:
-                transaction: { type: object, description: "A Transaction without what became of it: that is the other one's." }
+          description: The record as received, or only `transaction`.
+          type: object
+          properties:
+            key: { type: [string, "null"] }
+            key_base64: { type: string, description: Where the key is no UTF-8. }
+            value: { type: [string, "null"] }
+            value_base64: { type: string, description: Where the value is no UTF-8. }
+            value_bytes: { type: integer, description: Of the value as it came. }
+            cut: { type: boolean, description: Something was too long to be kept. }
+            transaction: { type: object, description: "The payment whose id belongs to another one: a Transaction without what became of it." }

@@ -85,7 +85,7 @@ def load() -> Schema:
     routes = {f"{method.upper()} {path}": route for path, item in paths.items() for method, route in item.items()}
     schemas = {
         name: whole["components"]["schemas"][name]
-        for name in ("NewTransaction", "Label", "LabelEvent", "Outcome", "Problem")
+        for name in ("NewTransaction", "Label", "LabelEvent", "Outcome", "Problem", "Result", "DryRun")
     }
     return {"routes": routes, "schemas": resolve(schemas)}
 
@@ -100,6 +100,8 @@ def values(schema: Schema) -> set[str]:
         return {value for one in schema["oneOf"] for value in values(one)}
     if "enum" in schema:
         return {"null" if value is None else f"={value}" for value in schema["enum"]}
+    if not schema:  # A stored own field.
+        return {"string", "number", "boolean"}
     kinds = schema["type"] if isinstance(schema["type"], list) else [schema["type"]]
     return {"date-time" if kind == "string" and schema.get("format") == "date-time" else kind for kind in kinds}
 
@@ -203,8 +205,8 @@ class Contract(MockTest):
         """Calls the method with all arguments, and lets a node answer with all fields."""
         described = spec["routes"][route]
         ((_, content),) = described["responses"][status]["content"].items()
-        if forms := content["schema"].get("oneOf"):
-            content = {"schema": forms[name == "payments.dry_run"]}
+        if (route, status) == ("POST /transactions", "200"):
+            content = {"schema": spec["schemas"]["DryRun" if name == "payments.dry_run" else "Result"]}
         script: list[Reply] = [events("id: 1.0\n\n")]
         if not name.endswith(".stream"):
             document = example_of(content["schema"])

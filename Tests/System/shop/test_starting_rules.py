@@ -66,7 +66,7 @@ class StartingRules(SharedClusterTest):
 
     def check(self, name, stories):
         file = REPOSITORY / f"examples/rules/{name}.yaml"
-        self.assertFalse(self.nodes.redoubt("rules", "put", file).get("warnings"))
+        self.assertFalse(self.nodes.redoubt("rules", "put", file, "--yes").get("warnings"))
         standard = rules_of(self.nodes.run(PROGRAM, "rules", "get", "--version", 0))
         for rule_id, rule in rules_of(file.read_text()).items():
             self.assertIn("reason", rule)

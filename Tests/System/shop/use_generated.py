@@ -16,8 +16,8 @@ fields = {"card": "fp_1", "age": 3, "prepaid": True}
 document = {"user_id": "python", "amount": "12000.50", "currency": "EUR", "merchant": "Shop", "fields": fields}
 payment = api.NewTransaction.from_dict(document | {"reference": "python-1"})
 
-assert transactions.post_transaction(payment, dry_run=True).actual_instance.dry_run is True
-result = transactions.post_transaction(payment, prefer="wait").actual_instance
+assert transactions.post_transaction(payment, dry_run=True).dry_run is True
+result = transactions.post_transaction(payment, prefer="wait")
 assert result.decision == "review", result
 assert transactions.post_transaction(payment).transaction_id == result.transaction_id
 transactions.post_outcome("python-1", api.Outcome.from_dict({"outcome": "authorised", "provider_reference": "ch_py"}))
@@ -29,6 +29,9 @@ assert len(transactions.list_transactions(user_id="python").transactions) == 1
 assert api.AlertsApi(client).get_alert("python-1").state == "confirmed"
 api.LabelsApi(client).withdraw_label("python-1", source="chargeback")
 assert len(api.DataApi(client).export_user("python").label_withdrawals) == 1
+
+typed = api.NewTransaction.from_dict(document | {"location": "x" * 300, "fields": {"a note": "x" * 2000}})
+assert len(transactions.post_transaction(typed, prefer="wait").warnings) == 2
 
 count = 0
 for group in (value(client) for name, value in vars(api).items() if name.endswith("Api")):
