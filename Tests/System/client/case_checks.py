@@ -83,7 +83,7 @@ def check_analysts(test: TestCase, nodes: Cluster, client: redoubt.Client) -> No
 def _check_free_case(test: TestCase, client: redoubt.Client, urls: list[str], tokens: list[str]) -> None:
     """Six analysts ask at once for a blocked alert. All of these are in one case, whose first alert is not blocked."""
     first = client.payments.submit(payment(user_id="wanted", merchant="kiosk"))
-    client.request("PUT", "/lists/blocked_users", json={"kind": "user", "entries": ["wanted"]})
+    client.request("PUT", "/lists/blocked_users", json={"kind": "user", "entries": ["wanted"]}, confirm=True)
     blocked = client.payments.submit_many([payment(user_id="wanted") for _ in range(8)])
 
     def take(url: str, token: str) -> None:

@@ -208,6 +208,32 @@ class Calls(MockTest):
             self.take(self.client(OK).payments.list(since=datetime(2026, 1, 1)))
         self.assertEqual(self.nodes.seen, [])
 
+    def test_nothing_that_a_customer_types_keeps_a_payment_from_the_node(self) -> None:
+        client, huge, cut = self.client(OK), "😀" * (1 << 20), "😀" * 1025
+        deep: list[object] = []
+        for _ in range(100_000):
+            deep = [deep]
+        lost = {"nan": float("nan"), "far": float("-inf"), "exact": Decimal("NaN"), "digits": 10**5000}
+        lost |= {"list": [huge], "deep": deep, huge: "a"}
+        odd = {"half": "\ud83d", "nul": "a\0b", "nested": {"a": 1}}
+        self.do(client.payments.decide(payment(user_id=huge, fields=lost | odd | {"huge": huge})))
+        sent = self.nodes.seen[0].lines[0]
+        self.assertEqual((sent["user_id"], sent["fields"]), (cut, odd | {"huge": cut}))
+
+        notes = {f"note_{index}": cut for index in range(200)}
+        self.do(client.payments.submit(payment(fields=notes | {"card": "fp_1"})))
+        self.assertLess(len(self.nodes.seen[1].body), 64 << 10)
+        self.assertEqual(self.nodes.seen[1].lines[0]["fields"]["card"], "fp_1")
+
+    def test_a_drastic_change_has_its_trial_and_can_be_confirmed(self) -> None:
+        trial = {"payments": 30, "drastic": True}
+        client = self.client(problem(409, "confirmation-needed", trial=trial), OK)
+        with self.assertRaisesRegex(redoubt.ConfirmationNeededError, "409 confirmation-needed: because") as raised:
+            self.do(client.request("PUT", "/rules"))
+        self.assertEqual(raised.exception.trial, trial)
+        self.do(client.request("PUT", "/rules", confirm=True))
+        self.assertEqual([one.headers.get("Redoubt-Confirm") for one in self.nodes.seen], [None, "true"])
+
     def test_an_answer_is_bounded(self) -> None:
         client = self.client(answer(RESULT | {"more": "x" * 2000}), OK)
         with mock.patch.object(_calls, "MAX_ANSWER_BYTES", 1000):

@@ -45,11 +45,17 @@ RULES = {
 }
 
 
+def put_confirmed(nodes: Cluster, path: str, document: object) -> None:
+    headers = {"Content-Type": "application/json", "Redoubt-Confirm": "true"}
+    status, text = nodes.request("PUT", path, json.dumps(document), headers)
+    assert status == 200, text
+
+
 @cache
 def prepare(nodes: Cluster) -> None:
     for kind, (entry, _, _) in LISTS.items():
-        nodes.ask("PUT", f"/lists/bad_{kind}", json.dumps({"kind": kind, "entries": [entry]}))
-    nodes.ask("PUT", "/rules", json.dumps({"rules": json.dumps(RULES)}))
+        put_confirmed(nodes, f"/lists/bad_{kind}", {"kind": kind, "entries": [entry]})
+    put_confirmed(nodes, "/rules", {"rules": json.dumps(RULES)})
     eventually("filled counters", lambda: all(one["exact"] for one in nodes.ask("GET", "/counters")["counters"]))
 
 
@@ -100,8 +106,8 @@ class Events(SharedClusterTest):
         first = submit()
         rules = json.loads(json.dumps(RULES))
         rules["fields"]["size"] = "number"
-        self.nodes.ask("PUT", "/rules", json.dumps({"rules": json.dumps(rules)}))
-        self.addCleanup(self.nodes.ask, "PUT", "/rules", json.dumps({"rules": json.dumps(RULES)}))
+        put_confirmed(self.nodes, "/rules", {"rules": json.dumps(rules)})
+        self.addCleanup(put_confirmed, self.nodes, "/rules", {"rules": json.dumps(RULES)})
         self.nodes.ask("GET", "/rules")
         self.assertEqual(submit(), first)
         result = self.payments.decide(guest(reference="unsized", fields={"size": "XL"}))
@@ -245,19 +251,25 @@ class Events(SharedClusterTest):
             made = self.payments.submit(guest(reference=str(len(fields)).ljust(128, "ü"), fields=fields))
             self.client.outcomes.add(made, "declined", outcome_code="ü" * 64)
             self.assertEqual(self.payments.get(made).fields, fields)
+        unusable: list[tuple[str, dict[str, Any]]] = [
+            ("fields", {"fields": {f"f{n}": n for n in range(65)}}),
+            ("fields", {"fields": largest | {"0" * 64: "x" * 193}}),
+            ("fields", {"fields": {"a" * 65: 1}}),
+            ("fields", {"fields": {"a-b": 1}}),
+            ("fields.a", {"fields": {"a": "😀" * (1 << 20)}}),
+            ("fields.a", {"fields": {"a": "\ud83d"}}),
+            ("fields.a", {"fields": {"a": [1]}}),
+            ("location", {"location": "a\0b"}),
+            ("reference", {"reference": "x" * 5000}),
+            ("country", {"country": "Atlantis"}),
+            ("outcome_code", {"outcome": "declined", "outcome_code": "x" * 65}),
+        ]
+        for number, (name, changes) in enumerate(unusable):
+            for decide in (self.payments.decide, self.payments.dry_run):
+                with self.subTest(name, number=number):
+                    self.assertIn(name, str(decide(payment(**changes)).warnings[0].field))
         wrong: dict[str, dict[str, Any]] = {
-            "fields: must be at most 64": {"fields": {f"f{n}": n for n in range(65)}},
-            "fields: must have at most 16384 bytes": {"fields": largest | {"0" * 64: "x" * 193}},
-            "fields.a: must have at most 1024": {"fields": {"a": "x" * 1025}},
-            "must have a name of 1 to 64": {"fields": {"a" * 65: 1}},
-            "fields.a-b: must have a name": {"fields": {"a-b": 1}},
-            "fields.a: must be a string, a number": {"fields": {"a": [1]}},
-            "reference: must have at most 128": {"reference": "x" * 129},
-            "reference: must not have the form": {"reference": ID},
-            "country: must be a country": {"country": "Atlantis"},
             "kind: must be one of": {"kind": "gift"},
-            "outcome_code: needs an outcome": {"outcome_code": 5},
-            "outcome_code: must have at most 64": {"outcome": "declined", "outcome_code": "x" * 65},
             "merchant: must not be empty": {"merchant": " "},
             "merchant: is required": {"merchant": None},
             "amount: is required": {"kind": "refund", "amount": None, "currency": None},

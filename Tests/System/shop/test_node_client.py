@@ -36,7 +36,7 @@ class Source(unittest.TestCase):
         self.assertEqual(version, (REPOSITORY / "VERSION").read_text().strip())
 
     def test_its_types_have_the_fields_of_the_api(self):
-        for name in (*RENAMED, "Result", "DryRun", "Scores", "Outcome", "Label", "Alert", "LabelEvent"):
+        for name in (*RENAMED, "Result", "DryRun", "Scores", "Outcome", "Label", "Alert", "LabelEvent", "ChangeTrial"):
             schema = SCHEMAS[RENAMED.get(name, name)]
             fields = fields_of(name)
             self.assertEqual(set(fields), set(schema["properties"]), name)

@@ -25,7 +25,7 @@ export function errorOf({ status, body }) {
   const lines = [`${status} ${problem.code}`.trim().concat(': ', problem.detail)]
   if (problem.requestId) lines.push(`request ${problem.requestId}`)
   for (const fault of problem.errors) lines.push([fault?.field, fault?.detail].filter(Boolean).join(': '))
-  const ErrorClass = errorClass(status)
+  const ErrorClass = problem.code === 'confirmation-needed' ? errors.ConfirmationNeededError : errorClass(status)
   return Object.assign(new ErrorClass(lines.join('\n  ')), { status }, problem)
 }
 
@@ -38,6 +38,7 @@ function readProblem(body) {
       detail: document.detail.trim(),
       errors: [...(document.errors ?? [])],
       requestId: document.request_id,
+      ...(document.trial && { trial: document.trial }),
     }
   } catch {
     return { code: '', detail: body.toString('utf8', 0, 200).trim() || 'no problem document', errors: [] }

@@ -20,6 +20,7 @@ import { TransportError } from './node.js'
  * @property {string} [idempotencyKey]
  * @property {boolean} [waitsForDecision]
  * @property {boolean} [isIngest]
+ * @property {boolean} [isConfirmed]
  */
 
 /**
@@ -92,13 +93,14 @@ export class Call {
   }
 
   #message() {
-    const { method, path, body, idempotencyKey, waitsForDecision } = this.#request
+    const { method, path, body, idempotencyKey, waitsForDecision, isConfirmed } = this.#request
     /** @type {Record<string, string>} */
     const headers = { Authorization: `Bearer ${this.#token()}`, 'User-Agent': 'redoubt-node' }
     if (body !== undefined) headers['Content-Type'] = 'application/json'
     if (method !== 'GET') headers['Content-Length'] = String(Buffer.byteLength(body ?? ''))
     if (idempotencyKey) headers['Idempotency-Key'] = idempotencyKey
     if (waitsForDecision) headers.Prefer = 'wait'
+    if (isConfirmed) headers['Redoubt-Confirm'] = 'true'
     return { method, path, headers, body }
   }
 

@@ -20,7 +20,7 @@ export class Client {
    * @param {import('../types/index.js').RequestOptions} options
    * @returns {Promise<unknown>}
    */
-  async request(method, path, { query = {}, json, ...limits } = {}) {
+  async request(method, path, { query = {}, json, confirm, ...limits } = {}) {
     if (!['GET', 'POST', 'PUT', 'DELETE'].includes(method) || (method === 'GET' && json !== undefined)) {
       throw new TypeError('the method must be GET without json, POST, PUT or DELETE')
     }
@@ -33,6 +33,7 @@ export class Client {
       path: path + queryString(query),
       body: encode(json),
       effect: method === 'GET' ? 'none' : 'each time',
+      isConfirmed: confirm === true,
       read: content => content,
     }
     return this.#cluster.call(request, limits)

@@ -27,15 +27,6 @@ export function encode(document) {
   })
 }
 
-/** @param {import('../types/index.js').Payment} payment */
-export function encodePayment(payment) {
-  const text = encode(payment)
-  if (typeof payment.amount === 'number' || typeof payment.amount === 'bigint') {
-    throw new TypeError("amount must be a string in whole units, such as '12.50'")
-  }
-  return text
-}
-
 /** @param {import('../types/index.js').Id} id */
 export function paymentPath(id) {
   if (id === '' || !['string', 'number', 'bigint'].includes(typeof id)) {

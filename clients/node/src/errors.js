@@ -34,3 +34,8 @@ export class AuthenticationError extends APIError {}
 export class PermissionDeniedError extends APIError {}
 export class NotFoundError extends APIError {}
 export class ConflictError extends APIError {}
+
+export class ConfirmationNeededError extends ConflictError {
+  /** @type {import('../types/index.js').ChangeTrial | undefined} */
+  trial
+}

@@ -2,7 +2,8 @@
 // the first attempt, so repeating it is safe.
 
 import { randomUUID } from 'node:crypto'
-import { encode, encodePayment, newTransactionId, paymentPath, queryString } from './encoding.js'
+import { encode, newTransactionId, paymentPath, queryString } from './encoding.js'
+import { encodePayment } from './typed-text.js'
 
 /** @typedef {import('./cluster.js').Cluster} Cluster */
 /** @typedef {import('./call.js').Request} Request */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { inspect } from 'node:util'
 import { Client } from '../src/index.js'
-import { mockNodes, payment, problem } from './mock-nodes.js'
+import { json, mockNodes, payment, problem } from './mock-nodes.js'
 
 test('one object is one payment, unless a key names it', async t => {
   const { client, seen } = await mockNodes(t)
@@ -28,7 +28,7 @@ test('ids and times arrive unchanged', async t => {
 
 test('wrong arguments send nothing', async t => {
   const { client, seen } = await mockNodes(t)
-  for (const wrong of [{ amount: 1250 }, { user_id: 2 ** 60 }, { occurred_at: new Date('') }, { fields: { a: NaN } }]) {
+  for (const wrong of [{ amount: 1250 }, { user_id: 2 ** 60 }, { occurred_at: new Date('') }]) {
     await assert.rejects(client.payments.decide({ ...payment(), ...wrong }), TypeError)
   }
   for (const wrong of [{ idempotencyKey: '' }, { idempotencyKey: null }, { timeoutMs: 0.5 }, { timeoutMs: Infinity }]) {
@@ -37,6 +37,32 @@ test('wrong arguments send nothing', async t => {
   await assert.rejects(client.labels.add(undefined, { label: 'fraud' }), TypeError)
   await assert.rejects(client.request('GET', '/alerts?state=open'), TypeError)
   assert.deepEqual(seen, [])
+})
+
+test('nothing that a customer types keeps a payment from the node', async t => {
+  const { client, seen } = await mockNodes(t)
+  const huge = '😀'.repeat(1 << 20)
+  const cut = '😀'.repeat(1025)
+  const deep = JSON.parse('['.repeat(100_000) + ']'.repeat(100_000))
+  const lost = { nan: NaN, far: -Infinity, rounded: 1e30, day: new Date(''), list: [huge], deep, [huge]: 'a' }
+  const odd = { half: '\ud83d', nul: 'a\0b', nested: { a: 1 } }
+  await client.payments.decide({ ...payment(), user_id: huge, location: [NaN], fields: { ...lost, ...odd, huge } })
+  const { user_id, location, fields } = JSON.parse(seen[0].body)
+  assert.deepEqual([user_id, location, fields], [cut, undefined, { ...odd, huge: cut }])
+
+  const notes = Object.fromEntries(Array.from({ length: 2000 }, (_, index) => [`note_${index}`, cut]))
+  await client.payments.dryRun({ ...payment(), fields: { ...notes, card: 'fp_1' } })
+  assert.ok(Buffer.byteLength(seen[1].body) < 64 << 10)
+  assert.equal(JSON.parse(seen[1].body).fields.card, 'fp_1')
+})
+
+test('a drastic change has its trial, and can be confirmed', async t => {
+  const trial = { payments: 30, drastic: true }
+  const refusal = json(409, { type: 'urn:redoubt:problem:confirmation-needed', detail: 'why', trial })
+  const { client, seen } = await mockNodes(t, [refusal])
+  await assert.rejects(client.request('PUT', '/rules'), { name: 'ConfirmationNeededError', status: 409, trial })
+  await client.request('PUT', '/rules', { confirm: true })
+  assert.deepEqual([seen[0].headers['redoubt-confirm'], seen[1].headers['redoubt-confirm']], [undefined, 'true'])
 })
 
 test('a refusal is thrown at once, with its fields', async t => {

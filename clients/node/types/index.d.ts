@@ -1,6 +1,7 @@
 import type {
   Allowance,
   AllowanceReceipt,
+  ChangeTrial,
   DryRun,
   FieldError,
   Id,
@@ -81,6 +82,8 @@ export interface Allowances {
 export interface RequestOptions extends TimeLimits {
   query?: Query
   json?: unknown
+  /** Makes a change that would otherwise throw `ConfirmationNeededError`. */
+  confirm?: boolean
 }
 
 export class Client {
@@ -139,3 +142,8 @@ export class AuthenticationError extends APIError {}
 export class PermissionDeniedError extends APIError {}
 export class NotFoundError extends APIError {}
 export class ConflictError extends APIError {}
+/** Nothing has changed. Read `detail`, and repeat the request with `confirm: true` if you mean it. */
+export class ConfirmationNeededError extends ConflictError {
+  /** Undefined for retention, and if the node could not try the change. */
+  trial: ChangeTrial | undefined
+}

@@ -185,3 +185,15 @@ export type WebhookEvent =
   | { type: 'alert'; id: string; position: string; alert: Alert }
   | { type: 'label'; id: string; position: string; label: LabelEvent }
   | { type: 'test'; webhook: string }
+
+/** What a change would have done to the latest payments. */
+export interface ChangeTrial {
+  payments: number
+  today: { stopped: number; blocked: number }
+  with_change: { stopped: number; blocked: number }
+  stricter: number
+  drastic: boolean
+  needs_confirmation: boolean
+  not_tried: string[]
+  warnings: { line: number; column?: number; detail: string }[]
+}

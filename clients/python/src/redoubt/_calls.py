@@ -97,6 +97,9 @@ def _problem(status: int, body: bytes) -> errors.APIError:
     error.status, error.detail = status, body[:200].decode(errors="replace").strip() or "no problem document"
     with suppress(ValueError, LookupError, TypeError, AttributeError):
         document = json.loads(body)
+        if document["type"] == "urn:redoubt:problem:confirmation-needed":
+            error = errors.ConfirmationNeededError()
+            error.status, error.trial = status, document.get("trial")
         error.code, error.detail = document["type"].removeprefix("urn:redoubt:problem:"), document["detail"]
         error.request_id = document.get("request_id")
         error.errors = decode(tuple[FieldError, ...], document.get("errors", []))

@@ -134,14 +134,19 @@ class _Client(Resource[Mode]):
         *,
         query: Mapping[str, object] | None = None,
         json: object = None,
+        confirm: bool = False,
     ) -> Any:
-        """Any other route. Returns the answer's JSON, or its bytes. A change that may have arrived is not repeated."""
+        """Any other route. Returns the answer's JSON, or its bytes. A change that may have arrived is not repeated.
+
+        `confirm` makes a change that would otherwise raise `ConfirmationNeededError`.
+        """
         if method not in ("GET", "POST", "PUT", "DELETE") or (method == "GET" and json is not None):
             raise ValueError("the method must be GET without json, POST, PUT or DELETE")
         if not re.fullmatch("/[!-~]*", path) or "?" in path:
             raise ValueError(f"the path must begin with /, be percent-encoded and have no query, unlike {path!r}")
         body = None if json is None else encode(json)
-        request = Request(method, path, query or {}, body=body, is_repeatable=method == "GET")
+        headers = {"Redoubt-Confirm": "true" if confirm else None}
+        request = Request(method, path, query or {}, headers, body=body, is_repeatable=method == "GET")
         return await self._cluster.call(request, lambda answer: answer)
 
     @operation

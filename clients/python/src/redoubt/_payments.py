@@ -16,6 +16,7 @@ from ._io import Asyncio, Blocking
 from ._resource import BatchLimit, Mode, Resource, Value, batch_key, in_batches, key_or_new, listing, operation
 from ._shards import Line, post_payments, post_reports
 from ._stream import AsyncLabelStream, LabelStream
+from ._typed_text import sendable
 from .models import (
     Consistency,
     Course,
@@ -40,7 +41,7 @@ _NDJSON = "application/x-ndjson"
 
 
 def _line(payment: Payment, key: str | None) -> bytes:
-    document = fields_of(payment)
+    document = sendable(fields_of(payment))
     # A key must also match a repetition by another process, whose objects have other ids.
     if key is None:
         document.setdefault("transaction_id", payment._id)
@@ -71,7 +72,8 @@ class Payments(Resource[Mode]):
     @operation
     async def dry_run(self, payment: Payment) -> DryRun:
         """Returns the decision that a new payment would get now. Stores and counts nothing."""
-        request = Request("POST", "/transactions", {"dry_run": True}, body=encode(fields_of(payment)), is_ingest=True)
+        body = encode(sendable(fields_of(payment)))
+        request = Request("POST", "/transactions", {"dry_run": True}, body=body, is_ingest=True)
         return await self._cluster.call(request, partial(decode, DryRun))
 
     @operation

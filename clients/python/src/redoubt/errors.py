@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from typing import Any
 
 from .models import FieldError
 
@@ -53,6 +54,13 @@ class NotFoundError(APIError):
 
 class ConflictError(APIError):
     """409 or 412. `code` says which, such as `alert-changed` or `idempotency-key-reused`."""
+
+
+class ConfirmationNeededError(ConflictError):
+    """Nothing has changed. Read `detail`, and repeat the request with `confirm=True` if you mean it."""
+
+    trial: Mapping[str, Any] | None = None
+    """The API's `ChangeTrial`. None for retention, and if the node could not try the change."""
 
 
 class WrongShardError(APIError):
