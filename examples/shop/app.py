@@ -40,9 +40,6 @@ def show_checkout() -> ResponseReturnValue:
 @app.post("/orders/<uuid:order_id>")
 def place_order(order_id: UUID) -> ResponseReturnValue:
     form = request.form
-    # An order goes on if Redoubt refuses it as invalid, so a customer's input must not be able to cause that.
-    if len(form["email"]) > 254 or not form["email"].isprintable():
-        abort(400, "This is not an e-mail address.")
     if form["article"] not in CENTS:
         abort(400, "There is no such article.")
     card = charges.card_of(form["method"])
@@ -61,11 +58,13 @@ def place_order(order_id: UUID) -> ResponseReturnValue:
         card_country=card.country,
     )
     if orders.add(order):
-        step = fraud.decide(order)
-        if step == "refuse":
+        order.answer = fraud.decide(order)
+        if order.answer in ("approve", "away"):
+            charges.charge(order, form["method"], hold=False)
+        elif order.answer in ("review", "error"):
+            charges.charge(order, form["method"], hold=True)
+        else:  # Also a challenge, because this shop has no 3-D Secure.
             order.state = "refused"
-        else:
-            charges.charge(order, form["method"], hold=step == "hold")
         orders.save(order)
     return redirect(request.path, 303)
 
@@ -120,6 +119,21 @@ def report_fraud(charge: str, source: str, created: int) -> None:
         logging.warning("Redoubt has no payment with the charge %s, so its fraud is not labelled", charge)
 
 
+def decide_held_orders() -> None:
+    """Asks again about the orders that an error has held, because a restart may bring a new token or a fix."""
+    for order in orders.held_after_error():
+        answer = fraud.decide(order)
+        if answer in ("away", "error"):
+            continue
+        order.answer = answer
+        try:
+            if answer != "review":
+                charges.settle(order, is_fraud=answer != "approve")
+            orders.save(order)
+        except stripe.StripeError:
+            logging.exception("Order %s stays held", order.id)
+
+
 def report_outcomes() -> None:
     """A background job, so that no customer waits for a report and an outage loses none."""
     while True:
@@ -134,5 +148,6 @@ def report_outcomes() -> None:
 
 if __name__ == "__main__":
     orders.create_table()
+    decide_held_orders()
     threading.Thread(target=report_outcomes, daemon=True).start()
     app.run("127.0.0.1", urlsplit(os.environ["SHOP_URL"]).port)

@@ -6,7 +6,7 @@ from dataclasses import replace
 from datetime import UTC, datetime
 
 import redoubt
-from orders import Order, Step
+from orders import Answer, Order
 
 TIMEOUT = float(os.environ.get("SHOP_TIMEOUT_SECONDS", "1"))
 client = redoubt.Client(token=os.environ["SHOP_TOKEN"], timeout=TIMEOUT, attempt_timeout=0.4 * TIMEOUT)
@@ -27,15 +27,15 @@ def payment_of(order: Order) -> redoubt.Payment:
     )
 
 
-def decide(order: Order) -> Step:
+def decide(order: Order) -> Answer:
     try:
-        result = client.payments.decide(payment_of(order))
-    except redoubt.RedoubtError as error:
-        logging.warning("Order %s goes on without a decision: %s", order.id, error)
-        return "charge"
-    if result.decision in ("block", "challenge"):  # This shop has no 3-D Secure.
-        return "refuse"
-    return "hold" if result.decision == "review" else "charge"
+        return client.payments.decide(payment_of(order)).decision
+    except (redoubt.UnavailableError, redoubt.OutcomeUnknownError) as error:
+        logging.warning("Redoubt is away, so order %s has no decision: %s", order.id, error)
+        return "away"
+    except Exception:  # A customer may have caused it, or a wrong token. Neither may turn the check off.
+        logging.exception("Order %s has no decision, and is held for a person", order.id)
+        return "error"
 
 
 def report_outcome(order: Order) -> None:

@@ -8,7 +8,8 @@ from dataclasses import asdict, dataclass
 from decimal import Decimal
 from typing import Literal
 
-Step = Literal["charge", "hold", "refuse"]
+# Redoubt's decision, or why there is none.
+Answer = Literal["approve", "review", "block", "challenge", "away", "error"]
 State = Literal["new", "paid", "held", "refused", "declined", "cancelled", "expired", "failed"]
 
 
@@ -26,6 +27,7 @@ class Order:
     card: str | None
     card_country: str | None
     state: State = "new"
+    answer: Answer | None = None
     intent: str | None = None
     charge: str | None = None
     decline_code: str | None = None
@@ -57,6 +59,11 @@ def save(order: Order) -> None:
 def find(order_id: str) -> Order | None:
     found = _query("SELECT document FROM orders WHERE id = ?", order_id)
     return found[0] if found else None
+
+
+def held_after_error() -> list[Order]:
+    found = _query("SELECT document FROM orders WHERE json_extract(document, '$.answer') = 'error'")
+    return [order for order in found if order.state == "held"]
 
 
 def unreported() -> list[Order]:

@@ -12,7 +12,6 @@ from contextlib import closing, suppress
 from http.client import HTTPConnection
 from pathlib import Path
 from urllib.parse import urlencode, urlsplit
-from uuid import uuid4
 
 import browser
 from clusters import ClusterTest
@@ -204,12 +203,11 @@ class Guide(ClusterTest):
         for sender in ("stripe", "redoubt"):
             self.assertEqual(fetch("POST", f"{self.shop}/webhooks/{sender}", "{}", signatures)[0], 401)
 
-        # Neither a form that is sent again nor one that Redoubt would refuse is charged.
+        # A form that is sent again is not charged again.
         before = self.intents()
         headers = {"Content-Type": "application/x-www-form-urlencoded"}
-        for order, email, status in ((self.orders[2], "", 303), (uuid4(), "a" * 2000, 400)):
-            form = urlencode({"customer": "Grace", "article": "Novel", "method": "pm_2", "email": email})
-            self.assertEqual(fetch("POST", f"{self.shop}/orders/{order}", form, headers)[0], status)
+        form = urlencode({"customer": "Grace", "article": "Novel", "method": "pm_2", "email": ""})
+        self.assertEqual(fetch("POST", f"{self.shop}/orders/{self.orders[2]}", form, headers)[0], 303)
         self.assertEqual(self.intents(), before)
 
     def check_looks(self):

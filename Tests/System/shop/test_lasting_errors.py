@@ -1,4 +1,4 @@
-"""The example shop answers errors that no repetition would end, with Stripe's library, the mock and a real cluster."""
+"""The example shop meets errors that no repetition would end, with Stripe's library, the mock and a real cluster."""
 
 import json
 import subprocess
@@ -8,10 +8,10 @@ from clusters import ClusterTest
 from programs import REPOSITORY, free_port
 
 PROGRAM = """
-import json, threading, time, urllib.parse, os
+import json, threading, time, urllib.parse, os, socket, uuid
 from unittest import mock
 from werkzeug.serving import make_server
-import app, charges, fraud, mock_stripe, orders, stripe
+import app, charges, fraud, mock_stripe, orders, redoubt, stripe
 
 server = make_server("127.0.0.1", urllib.parse.urlsplit(os.environ["STRIPE_URL"]).port, mock_stripe.app)
 threading.Thread(target=server.serve_forever, daemon=True).start()
@@ -42,18 +42,50 @@ found["reported"] = dispute(paid.charge)
 found["in time"] = verdict("a", "requires_capture", False)
 found["expired"] = verdict("b", "canceled", False)
 found["captured by hand"] = verdict("c", "succeeded", True)
+
+def buy(customer="Guest", email="jo@example.org"):
+    name = str(uuid.uuid4())
+    form = {"customer": customer, "article": "Novel", "method": f"pm_{name}", "email": email}
+    shop.post(f"/orders/{name}", data=form)
+    return name
+
+def state(name):
+    order = orders.find(name)
+    return [order.state, order.intent and mock_stripe.intents[order.intent]["status"]]
+
+found["typed"] = [state(buy("Ada", email)) for email in ("a" * 400_000, "a\\0b")]
+with mock.patch.dict(app.CENTS, Novel=10**30):
+    found["invalid"] = state(buy())
+with mock.patch.object(fraud, "payment_of", side_effect=ValueError):
+    found["not sent"] = state(buy())
+with mock.patch.object(fraud, "client", redoubt.Client(token="wrong")):
+    held = [buy("Grace"), buy("Ada")]
+found["wrong token"] = list(map(state, held))
+with socket.socket() as closed:
+    closed.bind(("127.0.0.1", 0))
+    away = redoubt.Client(f"https://127.0.0.1:{closed.getsockname()[1]}", timeout=0.05)
+    with mock.patch.object(fraud, "client", away):
+        found["away"] = state(buy())
+        app.decide_held_orders()
+found["restart while away"] = list(map(state, held))
+app.decide_held_orders()
+found["restart"] = list(map(state, held))
 print(json.dumps(found))
 """
 
 
 class LastingErrors(ClusterTest):
-    def test_only_what_may_pass_is_delivered_again(self):
+    def test_only_an_outage_lets_an_order_pass_or_repeats_a_delivery(self):
         nodes = self.cluster()
         nodes.script("up", "--no-sample", "--nodes", "1")
         shop = REPOSITORY / "examples/shop"
         packages = self.folder / "packages"
         install = ["-m", "pip", "install", "--quiet", "--no-compile", "--target", packages]
         subprocess.run([sys.executable, *install, "-r", shop / "requirements.txt"], check=True, capture_output=True)
+        rules = self.folder / "rules.yaml"
+        rules.write_text("rules: [{id: everybody, when: amount > 0, decision: approve}]")
+        nodes.redoubt("rules", "put", rules, "--yes")
+        nodes.ask("POST", "/blocks", '{"kind": "user", "value": "cus_1", "reason": "Ada", "days": 1}')
         nodes.variables |= {
             "PYTHONPATH": f"{packages}:{shop}:{REPOSITORY}/clients/python/src",
             "PYTHONDONTWRITEBYTECODE": "1",
@@ -66,5 +98,10 @@ class LastingErrors(ClusterTest):
         }
         expected = {"foreign": 204, "unreported": 503, "reported": 204, "in time": [204, "paid"]}
         expected |= {"expired": [204, "expired"], "captured by hand": [204, "paid"]}
+        held, paid = ["held", "requires_capture"], ["paid", "succeeded"]
+        expected |= {"typed": [["refused", None]] * 2, "invalid": held, "not sent": held, "away": paid}
+        expected |= {"wrong token": [held, held], "restart while away": [held, held]}
+        expected |= {"restart": [paid, ["cancelled", "canceled"]]}
+        self.maxDiff = None
         self.assertEqual(json.loads(nodes.run(sys.executable, "-c", PROGRAM)), expected)
         self.assertEqual(nodes.ask("GET", "/transactions/paid")["label"]["source"], "chargeback")
