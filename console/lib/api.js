@@ -10,6 +10,7 @@ export class Problem extends Error {
     this.status = status
     this.type = (document.type ?? '').split(':').pop()
     this.errors = document.errors ?? []
+    this.trial = document.trial
     this.retryAfter = Number(retryAfter) || 0
   }
 }

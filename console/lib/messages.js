@@ -97,11 +97,17 @@ export function waitsForApproval({ status, data }) {
   return true
 }
 
-/** Makes a change and says what is wrong with it. Returns the answer, or null if nothing was changed. */
-export async function change(method, path, body, options) {
+/**
+ * Makes a change and says what is wrong with it. Returns the answer, or null if nothing was changed.
+ *
+ * `send` is like `call`, but may resolve to null if the person has cancelled.
+ *
+ * @type {(method: string, path: string, body?: object, options?: object, send?: Function) => Promise<any>}
+ */
+export async function change(method, path, body, options, send = call) {
   try {
-    const answer = await call(method, path, { body, ...options })
-    if (waitsForApproval(answer)) return null
+    const answer = await send(method, path, { body, ...options })
+    if (!answer || waitsForApproval(answer)) return null
     document.dispatchEvent(new Event('changed'))
     return answer.data
   } catch (problem) {

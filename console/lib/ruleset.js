@@ -4,7 +4,7 @@
 import { call, get } from './api.js'
 import { h } from './dom.js'
 import { notify, waitsForApproval } from './messages.js'
-import { confirmByTrial } from './trial.js'
+import { callWithConfirmation, trialResult } from './trial.js'
 
 /**
  * @param {AbortSignal} signal
@@ -24,7 +24,7 @@ export const withEdit = async (active, edit, signal) =>
   (await call('POST', '/rules/validate', { body: { rules: active.rules, edit }, signal })).data
 
 /**
- * Tries the rules first, and shows the result. True if the text is active now.
+ * Saves the rules, and shows the result of their trial. True if the text is active now.
  *
  * @param {RuleVersion} active The version that the text is based on.
  * @param {string} text
@@ -32,12 +32,11 @@ export const withEdit = async (active, edit, signal) =>
  */
 export async function saveRules(active, text, comment) {
   const body = { rules: text, comment: comment || null }
-  const result = await confirmByTrial('PUT', '/rules', body)
-  if (result === null) return false
+  const headers = { 'If-Match': `"${active.version}"` }
   try {
-    const answer = await call('PUT', '/rules', { body, headers: { 'If-Match': `"${active.version}"` } })
-    if (waitsForApproval(answer)) return false
-    notify(`The rules are active on every node. ${result}`)
+    const answer = await callWithConfirmation('PUT', '/rules', { body, headers })
+    if (!answer || waitsForApproval(answer)) return false
+    notify(`The rules are active on every node. ${trialResult(answer.data)}`)
     return true
   } catch (error) {
     const problem = /** @type {Error & { status: number }} */ (error)

@@ -1,7 +1,8 @@
 // @ts-check
-// Tries a change of rules, a list or the model on the latest payments before it decides.
+// The node tries each change of rules, a list or the model on the latest payments, and refuses a drastic or doubtful one
+// until a person confirms it. This module shows that trial and asks.
 
-import { call } from './api.js'
+import { call, Problem } from './api.js'
 import { count, h, number } from './dom.js'
 import { ask, change, notify } from './messages.js'
 
@@ -19,53 +20,63 @@ const summary = ({ payments, today, with_change: changed }) =>
       `${number(today.blocked)}.`
     : 'There are no payments yet to try it on.'
 
+/** @param {Trial} trial */
+const warningsOf = ({ warnings }) => warnings.map(({ detail }) => `Warning: ${detail}.`)
+
+/** @param {Trial} trial */
+export function trialParagraphs(trial) {
+  const lines = [summary(trial), ...warningsOf(trial)]
+  if (trial.not_tried.length) {
+    const names = trial.not_tried.join(', ')
+    const advice = 'A backtest counts exactly.'
+    lines.push(`The trial has too little history for ${names}, so its numbers may be far off. ${advice}`)
+  }
+  return lines.map(line => h('p', null, line))
+}
+
 /**
- * Asks if the change is drastic or doubtful, or could not be tried. Resolves to what the trial has shown, or to null if the
- * person has cancelled.
+ * What the message about a finished change says of its trial.
+ *
+ * @param {{ trial?: Trial }} receipt
+ */
+export const trialResult = ({ trial }) => (trial ? [summary(trial), ...warningsOf(trial)].join(' ') : '')
+
+/** @param {Problem} refusal */
+function askToConfirm({ trial, message }) {
+  const buttons = [['yes', 'Change anyway', 'danger']]
+  if (!trial) return ask('The change could not be tried on the latest payments', h('p', null, message), buttons)
+  return ask(trial.drastic ? 'This is a drastic change' : 'Is this what you mean?', trialParagraphs(trial), buttons)
+}
+
+/**
+ * As `call`, but asks if the node wants a confirmation, and then sends the change again. Null if the person cancels.
+ * It takes no idempotency key, because the second request is another one.
  *
  * @param {string} method
  * @param {string} path
- * @param {object} [body]
- * @returns {Promise<string | null>}
+ * @param {{ body?: object, headers?: { 'If-Match'?: string, 'If-None-Match'?: string } }} options
  */
-export async function confirmByTrial(method, path, body) {
-  /** @type {(title: string, lines: string[]) => Promise<boolean>} */
-  const confirms = async (title, lines) => {
-    const content = lines.map(line => h('p', null, line))
-    return Boolean(await ask(title, content, [['yes', 'Change anyway', 'danger']]))
-  }
+export async function callWithConfirmation(method, path, options) {
   try {
-    /** @type {Trial} */
-    const trial = (await call(method, path, { body, query: { dry_run: true }, expected: [429, 503] })).data
-    const text = summary(trial)
-    const warnings = trial.warnings.map(({ detail }) => `Warning: ${detail}.`)
-    if (trial.not_tried.length) {
-      const names = trial.not_tried.join(', ')
-      const advice = 'A backtest counts exactly.'
-      warnings.push(`The trial has too little history for ${names}, so its numbers may be far off. ${advice}`)
-    }
-    if (!trial.drastic && !warnings.length) return text
-    const title = trial.drastic ? 'This is a drastic change' : 'Is this what you mean?'
-    return (await confirms(title, [text, ...warnings])) ? text : null
-  } catch (error) {
-    const problem = /** @type {Error & { status: number }} */ (error)
-    // The change itself is refused in the same way, and its caller says why.
-    if (problem.status >= 400 && problem.status < 500 && problem.status !== 429) return ''
-    return (await confirms('The change could not be tried on the latest payments', [problem.message])) ? '' : null
+    return await call(method, path, options)
+  } catch (problem) {
+    if (!(problem instanceof Problem) || problem.type !== 'confirmation-needed') throw problem
+    if (!(await askToConfirm(problem))) return null
+    const answer = await call(method, path, { ...options, headers: { ...options.headers, 'Redoubt-Confirm': 'true' } })
+    return { ...answer, data: { trial: problem.trial, ...answer.data } }
   }
 }
 
 /**
- * As `change`, after a trial.
+ * As `change`, for a route that tries the change first.
  *
  * @param {string} method
  * @param {string} path
  * @param {object} [body]
+ * @param {{ 'If-None-Match'?: string }} [headers]
  */
-export async function changeAfterTrial(method, path, body) {
-  const result = await confirmByTrial(method, path, body)
-  if (result === null) return null
-  const answer = await change(method, path, body, {})
-  if (answer) notify(`The change is in effect. ${result}`)
-  return answer
+export async function changeAfterTrial(method, path, body, headers) {
+  const receipt = await change(method, path, body, { headers }, callWithConfirmation)
+  if (receipt) notify(`The change is in effect. ${trialResult(receipt)}`)
+  return receipt
 }

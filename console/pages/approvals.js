@@ -8,6 +8,7 @@ import { button, columns, field, go, hint } from '../lib/forms.js'
 import { ask, change } from '../lib/messages.js'
 import { isPaymentID } from '../lib/payments.js'
 import { session } from '../lib/session.js'
+import { trialParagraphs } from '../lib/trial.js'
 
 const limit = 200
 /** A request to allow more customers shows only the ids of their payments. */
@@ -71,6 +72,10 @@ function details({ id, summary, state, stale, details: what = {}, ...request }, 
       ['Reason', text(request.reason ?? what.reason)],
       ['Entries end', /^\d/.test(what.until) ? time(what.until) : what.until],
     ),
+    request.trial?.drastic && h('p', { class: 'problem' }, 'This is a drastic change.'),
+    request.trial && trialParagraphs(request.trial),
+    request.trial_failure &&
+      h('p', { class: 'problem' }, 'The change could not be tried on the latest payments: ', request.trial_failure),
     what.rules && (differences(what.active_rules ?? '', what.rules) ?? hint('The text is the same.')),
     /^allow /.test(summary) && what.entries?.length <= mostDescribed && what.entries.every(isPaymentID)
       ? what.entries.map(id => allowedPayment(id, signal))

@@ -4,7 +4,7 @@ import { allowancesPanel } from '../lib/allowance.js'
 import { get, path } from '../lib/api.js'
 import { blocksPanel } from '../lib/block.js'
 import { count, date, h, loaded, name, number, sheet, table, time } from '../lib/dom.js'
-import { ask, change, notify } from '../lib/messages.js'
+import { ask, notify } from '../lib/messages.js'
 import { link } from '../lib/payments.js'
 import { isSupervisor } from '../lib/session.js'
 import { changeAfterTrial } from '../lib/trial.js'
@@ -62,7 +62,7 @@ function showLists(main, query, signal) {
       onsubmit: async event => {
         event.preventDefault()
         const { name, kind, description } = Object.fromEntries(new FormData(event.target))
-        if (await change('PUT', path`/lists/${name}`, { kind, description }, { headers: { 'If-None-Match': '*' } }))
+        if (await changeAfterTrial('PUT', path`/lists/${name}`, { kind, description }, { 'If-None-Match': '*' }))
           location.hash = `#/lists/${name}`
       },
     },

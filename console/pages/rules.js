@@ -3,6 +3,7 @@
 
 /** @typedef {import('../lib/figures.js').Figures} Figures */
 
+import { get } from '../lib/api.js'
 import { h, loaded, name, number, percent, table } from '../lib/dom.js'
 import { recentFigures, roughly } from '../lib/figures.js'
 import { hint } from '../lib/forms.js'
@@ -33,17 +34,67 @@ export function show(main, place) {
   )
 }
 
+/** How many earlier versions of the rules are searched for the mode that a rule had. */
+const mostVersions = 50
+
+/**
+ * The text keeps only `mode: off`, so the mode before that comes from the history. Null if none is found.
+ *
+ * @type {(id: string, active: RuleVersion, signal: AbortSignal) => Promise<string | null>}
+ */
+async function modeBeforeOff(id, active, signal) {
+  /** @type {{ versions: { version: number }[] }} */
+  const { versions } = await get('/rules/history', { consistency: 'linearizable' }, signal)
+  const earlier = versions.filter(({ version }) => version < active.version).slice(0, mostVersions)
+  for (const { version } of earlier) {
+    /** @type {RuleVersion} */
+    const { definitions = [] } = await get('/rules', { version }, signal)
+    const rule = definitions.find(other => other.id === id)
+    if (!rule) return null
+    if (rule.mode !== 'off') return rule.mode ?? 'live'
+  }
+  return null
+}
+
+/**
+ * Resolves to the mode that the switch gives the rule, or to null if the person cancels.
+ *
+ * @type {(rule: Rule, active: RuleVersion, signal: AbortSignal) => Promise<string | null>}
+ */
+async function askForMode(rule, active, signal) {
+  /** @type {(word: string, effect: string, ...buttons: string[][]) => Promise<string | null>} */
+  const askToTurn = (word, effect, ...buttons) =>
+    ask(
+      `Turn ${rule.id} ${word}?`,
+      [h('p', null, h('code', { dir: 'auto' }, rule.when)), h('p', null, effect)],
+      buttons,
+    )
+  if (rule.mode !== 'off') return askToTurn('off', 'It no longer fires, and stays in the text.', ['off', 'Turn it off'])
+  switch (await modeBeforeOff(rule.id, active, signal)) {
+    case 'live':
+      return askToTurn('on', 'It decides on every payment from now on.', ['live', 'Turn it on'])
+    case 'shadow':
+      return askToTurn('on', 'It runs in shadow again: it counts hits and decides nothing.', ['shadow', 'Turn it on'])
+    default:
+      return askToTurn(
+        'on',
+        'In shadow it counts hits and decides nothing. Live, it decides on every payment.',
+        ['shadow', 'In shadow'],
+        ['live', 'Live'],
+      )
+  }
+}
+
 /** @type {(rule: Rule, active: RuleVersion, signal: AbortSignal) => HTMLElement} */
 function switchOf(rule, active, signal) {
   const isOn = rule.mode !== 'off'
-  const word = isOn ? 'off' : 'on'
   async function onclick() {
-    const effect = isOn ? 'It no longer fires, and stays in the text.' : 'It decides on every payment from now on.'
-    const content = [h('p', null, h('code', { dir: 'auto' }, rule.when)), h('p', null, effect)]
-    if (!(await ask(`Turn ${rule.id} ${word}?`, content, [['yes', `Turn it ${word}`]]))) return
     try {
-      const { text } = await withEdit(active, { id: rule.id, mode: isOn ? 'off' : '' }, signal)
-      if (await saveRules(active, text, `turn ${rule.id} ${word}`)) document.dispatchEvent(new Event('changed'))
+      const mode = await askForMode(rule, active, signal)
+      if (!mode) return
+      const { text } = await withEdit(active, { id: rule.id, mode: mode === 'live' ? '' : mode }, signal)
+      const comment = `turn ${rule.id} ${isOn ? 'off' : 'on'}`
+      if (await saveRules(active, text, comment)) document.dispatchEvent(new Event('changed'))
     } catch (problem) {
       notify(/** @type {Error} */ (problem).message, { isError: true })
     }

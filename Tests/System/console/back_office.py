@@ -22,9 +22,11 @@ class BackOffice:
     def ask(
         self, method: str, path: str, body: str | None = None, token: str | None = None, prefer: str = "wait=20"
     ) -> Any:
-        """The answer of the first node that runs, to an operator if there is no token. A refusal is an error."""
+        """The answer of the first node that runs, to an operator if there is no token. A refusal is an error, and
+        a drastic change is confirmed."""
         kind = "application/x-ndjson" if path.endswith("/batch") else "application/json"
-        headers = {"Prefer": prefer, "Content-Type": kind} | ({"Authorization": f"Bearer {token}"} if token else {})
+        headers = {"Prefer": prefer, "Content-Type": kind, "Redoubt-Confirm": "true"}
+        headers |= {"Authorization": f"Bearer {token}"} if token else {}
         node = next(node for node in NODES if runs(self.nodes.pid(node)))
         status, text = self.nodes.request(method, path, body, headers, node)
         if status >= 300:

@@ -14,7 +14,7 @@ counters:
   frauds_of_card: {by: fields.card, where: label == fraud, within: 90d}
 rules:
   - {id: card_had_fraud, when: counters.frauds_of_card > 0, decision: block, reason: this card was used for fraud}
-  - {id: ceiling, when: amount == 5432.10, decision: block}
+  - {id: ceiling, when: amount == 5432.10 EUR, decision: block}
   - {id: held, when: fields.held, decision: review}
 """
 

@@ -14,7 +14,7 @@ counters:
 rules:
   - id: many
     points: 0.5
-    when: amount > 1"""
+    when: amount > 1 EUR"""
 
 
 class EditorTests(LookTest):

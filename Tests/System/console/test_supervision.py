@@ -59,6 +59,7 @@ class SupervisionTests(LookTest):
             request = self.office.ask("PUT", "/approvals/setting", '{"required":false}')["approval"]
             self.office.ask("POST", f"/approvals/{request}/approve", "{}", self.nodes.token("sam", "supervisor"))
 
+        self.office.pay([{"user_id": f"Ada {RUN}", "merchant": "Bakery"}])
         self.office.ask("PUT", "/approvals/setting", '{"required":true}')
         self.addCleanup(turn_off)
         rules = self.office.ask("GET", "/rules")["rules"] + "\n# <b>more</b>\n"
@@ -69,7 +70,7 @@ class SupervisionTests(LookTest):
             request = self.office.ask("PUT", path, json.dumps(body))["approval"]
             self.desk.show("supervision/approvals")
             self.page.click("link", f"^{request}:")
-            self.page.see(shown)
+            self.page.see(shown, "In a trial on the latest")
             self.look(self.page, f"supervision-{action}")
             self.page.click("button", f"^{action}$")
             self.enter("as we agreed")

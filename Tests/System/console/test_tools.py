@@ -39,7 +39,7 @@ class ToolTests(ConsoleTest):
         version = self.office.ask("GET", "/rules")["version"]
         field = "document.querySelector('textarea')"
         desk.page.evaluate(f"{field}.focus(); {field}.setSelectionRange({field}.value.length, {field}.value.length)")
-        rule = f"\n  - id: rule_{RUN}\n    when: amount > 1_000_000\n    points: 0.1\n    reason: a million\n"
+        rule = f"\n  - id: rule_{RUN}\n    when: amount > 1_000_000 EUR\n    points: 0.1\n    reason: a million\n"
         desk.page.write(rule.replace("amount", "amonut"))
         desk.page.see("amonut", "Line ")
         desk.page.evaluate(f"{field}.value = {field}.value.replace('amonut', 'amount')")
