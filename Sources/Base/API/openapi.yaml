@@ -203,7 +203,7 @@ paths:
       summary: Posts many transactions, all or none. Role ingest.
       description: >-
         One JSON object on each line, ended by LF or CR LF. Blank lines are ignored. At most 10,000
-        transactions, 8 MiB, and 64 KiB a line. Errors name line and field; the first hundred are listed.
+        transactions, 8 MiB, and 1 MiB a line. Errors name line and field; the first hundred are listed.
       parameters:
         - $ref: "#/components/parameters/IdempotencyKey"
         - $ref: "#/components/parameters/Prefer"
@@ -457,7 +457,7 @@ paths:
       summary: Reports the outcomes of many transactions, each line independently. Role ingest.
       description: >-
         One JSON object on each line, an outcome with transaction_id, reference or a known provider_reference. At most
-        10,000 lines, 8 MiB, and 64 KiB a line. Invalid lines and conflicts are listed with their errors;
+        10,000 lines, 8 MiB, and 1 MiB a line. Invalid lines and conflicts are listed with their errors;
         the others take effect.
       parameters:
         - $ref: "#/components/parameters/IdempotencyKey"
@@ -5321,7 +5321,7 @@ components:
         today: { $ref: "#/components/schemas/TrialDecisions" }
         with_change: { $ref: "#/components/schemas/TrialDecisions" }
         stricter: { type: integer, description: "Those that only the change stops, or that only the change blocks." }
-        drastic: { type: boolean, description: Whether the change alters the decisions drastically. }
+        drastic: { type: boolean, description: "The change stops many more payments, or ends the protection." }
         needs_confirmation: { type: boolean, description: "The change is drastic, a rate or the model is implausible, or `not_tried` is not empty. It then needs the header Redoubt-Confirm." }
         not_tried: { type: array, items: { type: string }, description: "Counters and features of the changed rules that need more history than a trial has. The numbers may then be far off, and only a backtest can tell." }
         warnings: { type: array, items: { $ref: "#/components/schemas/RuleWarning" }, description: "What speaks against the rates, the model or the entries themselves." }
