@@ -46,9 +46,7 @@ RULES = {
 
 
 def put_confirmed(nodes: Cluster, path: str, document: object) -> None:
-    headers = {"Content-Type": "application/json", "Redoubt-Confirm": "true"}
-    status, text = nodes.request("PUT", path, json.dumps(document), headers)
-    assert status == 200, text
+    nodes.ask("PUT", path, json.dumps(document), confirms=True)
 
 
 @cache
