@@ -101,7 +101,7 @@ class RuleTests(LookTest):
         for answer in ("^cancel$", "^change anyway$"):
             self.assertEqual(self.office.ask("GET", f"/lists/{name}?consistency=linearizable")["entries"], [])
             page.click("button", "^add$")
-            page.see("This is a drastic change", "the change stops 200 and blocks 200")
+            page.see("This is a drastic change", "In a trial on the latest")
             page.click("button", answer)
             page.until(lambda: not page.find("dialog"), "the question is gone")
         page.see("The change is in effect. In a trial on the latest")
