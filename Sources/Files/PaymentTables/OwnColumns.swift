@@ -96,13 +96,14 @@ struct OwnColumns {
         return name.contains(where: \.isLetter) ? String(name) : nil
     }
 
-    /// Those that have a value, within the limits of the API.
+    /// Those that have a value. They are within the limits of the API, unless the row is live.
     func fields(of row: TableRow, in table: MappedTable, object: String?, unread: [ColumnRole]) throws(TableError)
         -> [OwnFields.Field]
     {
         guard !kept.isEmpty || object != nil || !table.options.mapping.constantFields.isEmpty else { return [] }
         var (fields, bytes) = ([OwnFields.Field](), 0)
         func add(_ field: OwnFields.Field, isNamed: Bool) throws(TableError) {
+            guard !table.options.isLive else { return fields.append(field) }
             let size = field.name.utf8.count + field.value.utf8.count
             var fault: String?
             if size > OwnFields.maximumValueLength, field.value.unicodeScalars.count > OwnFields.maximumValueLength {
@@ -176,7 +177,7 @@ struct OwnColumns {
             return try table.text(row, place, isID: true, isOwnField: true)
         } catch {
             guard !error.isLocated else { throw error }
-            guard !column.isNamed || !TableRow.isShortened(row[place]) else { throw error }
+            guard !column.isNamed || table.options.isLive || !TableRow.isShortened(row[place]) else { throw error }
             table.warn(
                 "\(table.columns.header[place]) '\(row.text(place))' is kept, although a spreadsheet may have spoilt it",
                 row)

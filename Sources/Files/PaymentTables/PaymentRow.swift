@@ -42,6 +42,7 @@ public struct PaymentRow: Sendable {
     public var labelSource: String?
     /// Nil unless the options ask for it and the row has one.
     public var spelling: RowSpelling?
+    public var unchecked = UncheckedValues()
 
     /// Whether an id has the form of the cluster's own.
     public static func isClusterID(_ id: some Collection<UInt8>) -> Bool {

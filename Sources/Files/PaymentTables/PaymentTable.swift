@@ -13,6 +13,10 @@ public final class PaymentTable {
     static let onlyMerchant = "shop"
     /// What banks write for the date of a payment that is not booked yet.
     private static let pendingWords: Set = ["pending", "processing", "reserved", "vorgemerkt", "offen", "en attente"]
+    /// A live payment is judged without these if they can't be read.
+    private static let dispensableRoles: Set<ColumnRole> = [
+        .location, .deviceID, .ip, .country, .channel, .outcomeCode, .fields,
+    ]
     /// More lines without a payment are no notes.
     private static let mostNotes = 1_000
     /// A column may be empty in the first rows.
@@ -187,9 +191,12 @@ public final class PaymentTable {
         if payment.kind == .refund, isFromProvider { payment.refunded = secondID(row) }
         nameMerchant(&payment)
         let object = value(.fields, row, "is no JSON object") { $0.hasPrefix("{") ? $0 : nil }
+        let isLive = table.options.isLive
+        if isLive { payment.unchecked = UncheckedValues(fieldsObject: object, dropped: unread.map(\.name)) }
         payment.fields =
-            attempt { () throws(TableError) in try own.fields(of: row, in: table, object: object, unread: unread) }
-            ?? []
+            attempt { () throws(TableError) in
+                try own.fields(of: row, in: table, object: isLive ? nil : object, unread: unread)
+            } ?? []
         if has(.label) { attempt { () throws(TableError) in try readLabel(row, into: &payment) } }
         guard faults.isEmpty else {
             throw TableError(
@@ -294,7 +301,9 @@ public final class PaymentTable {
             throw TableError("\(table.describe(role, row)) \(fault())")
         } catch {
             let isStatus = role == .outcome && table.hasStatuses
-            if role.mayMeanOther, isGuessed(role), table.options.mapping.values[role] == nil, !isStatus {
+            if table.options.isLive, Self.dispensableRoles.contains(role) {
+                unread.append(role)
+            } else if role.mayMeanOther, isGuessed(role), table.options.mapping.values[role] == nil, !isStatus {
                 unread.append(role)
                 let reading = [.kind: "as a payment", .outcome: "without outcome, so it counts as gone through"][role]
                 table.warn("\(error.reason); the row is read \(reading ?? "without \(role.name)")", row)

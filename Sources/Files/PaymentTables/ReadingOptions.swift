@@ -22,6 +22,9 @@ public struct ReadingOptions: Sendable {
     public var placeholders = Placeholders.standard
     /// The rows go to a cluster, which removes their placeholders. Their ids must not depend on its list.
     public var keepsPlaceholders = false
+    /// A row waits for its decision, so no value that a customer has chosen may spoil it. Optional values that can't be read
+    /// are dropped, and own fields are passed on unchecked: see `UncheckedValues`.
+    var isLive = false
     /// Rows get their `spelling`.
     public var keepsSpelling = false
     /// Rows after this time get none, unless the time in their spelling is not after it.

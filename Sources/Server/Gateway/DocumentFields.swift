@@ -99,9 +99,7 @@ struct DocumentFields {
         case .number(let digits) where JSONNumber.isInteger(digits.utf8): text = digits
         default: return fault(name, "must be a string or an integer")
         }
-        var found: [InvalidField] = []
-        Transaction.check(text, field, &found)
-        return found.isEmpty ? text : fault(name, found[0].reason)
+        return field.storedForm(of: text)
     }
 
     mutating func boolean(_ name: String) -> Bool? {

@@ -91,7 +91,7 @@ public struct GatewayConfiguration: Sendable {
     public var overloadMilliseconds = 100
     /// Nil: subjects are neither limited nor counted.
     public var clientLimits: ClientLimits?
-    public var maxDocumentBytes = 65_536
+    public var maxDocumentBytes = 1 << 20
     public var maxBatchBytes = 8 * 1024 * 1024
     public var maxBatchLines = 10_000
     /// For the bodies of all requests together. Further requests get status 429 before they send theirs.

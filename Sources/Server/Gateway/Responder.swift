@@ -49,13 +49,11 @@ final class Responder: Sendable {
         self.provider = provider
         self.registry = registry
         self.logger = logger
-        parser = TransactionParser(maxDocumentBytes: configuration.maxDocumentBytes) {
-            services.coordinator.intake.placeholders
-        }
+        parser = TransactionParser(maxDocumentBytes: configuration.maxDocumentBytes) { services.coordinator.intake }
         batchParser = TransactionBatchParser(
             maxBytes: configuration.maxBatchBytes, maxLines: configuration.maxBatchLines,
             maxLineBytes: configuration.maxDocumentBytes
-        ) { services.coordinator.intake.placeholders }
+        ) { services.coordinator.intake }
         connections = Connections(limit: configuration.maxConnections)
         bodies = BodyBudget(limit: configuration.maxBodyBytesInMemory)
         clientLimits = CurrentLimits(configuration.clientLimits, registry: registry)

@@ -36,7 +36,7 @@ public struct RecordDecoder: Sendable {
     ) {
         self.intake = intake
         self.watch = watch
-        interpreter = RecordInterpreter(sources, parser: TransactionParser { intake().placeholders })
+        interpreter = RecordInterpreter(sources, parser: TransactionParser(intake: intake))
         self.sealer = sealer
         self.blindIndex = blindIndex
     }

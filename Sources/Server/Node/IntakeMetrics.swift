@@ -11,7 +11,7 @@ final class IntakeMetrics: Sendable {
 
     func register(in registry: PrometheusRegistry, watch: IntakeWatch) {
         registry.describe(Self.placeholders, "Payments that came to this node with a placeholder in this field.")
-        registry.describe(Self.mistyped, "Payments in which this own field did not fit its declared type.")
+        registry.describe(Self.mistyped, "Payments in which this field was unusable, or did not fit its declared type.")
         // Both metrics exist from the start.
         _ = registry.counter(Self.placeholders, [("field", "user_id")])
         _ = registry.counter(Self.mistyped, [("field", "other")])

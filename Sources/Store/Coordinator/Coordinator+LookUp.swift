@@ -16,7 +16,7 @@ extension Coordinator {
     public func ids(
         ofReferences references: [String], consistency: ReadConsistency = .linearizable
     ) async throws(BackendError) -> [TransactionID?] {
-        let keys = references.map { IdempotencyKey(reference: $0.inNormalForm, blindIndex) }
+        let keys = references.map { key(ofReference: $0) }
         let known = try await knownKeys(among: keys, consistency)
         return keys.map { known[$0]?.first }
     }
@@ -24,7 +24,11 @@ extension Coordinator {
     /// Looks the reference up among the recent payments, and never waits. The payment may have been deleted by an entry
     /// that this node has yet to apply.
     public func recentID(ofReference reference: String) -> TransactionID? {
-        sequencer.recentPayments.holder(ofReference: IdempotencyKey(reference: reference.inNormalForm, blindIndex))
+        sequencer.recentPayments.holder(ofReference: key(ofReference: reference))
+    }
+
+    private func key(ofReference reference: String) -> IdempotencyKey {
+        IdempotencyKey(reference: PaymentField.reference.storedForm(of: reference.inNormalForm), blindIndex)
     }
 
     package func knownKeys(

@@ -14,7 +14,7 @@ public struct SubmittedTransaction: Sendable, Equatable {
     public let sent: Transaction?
     /// The transaction before `Intake` changed it; nil if it has not.
     public internal(set) var beforeIntake: Transaction?
-    /// The own fields that do not fit their declared types, as `Intake` found them.
+    /// The values that were unusable, and the own fields that do not fit their declared types.
     public package(set) var warnings: [InvalidField] = []
     /// What an import says became of a payment that has no outcome.
     public package(set) var importedCourse = Course.wentThrough

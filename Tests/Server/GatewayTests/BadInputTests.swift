@@ -28,7 +28,7 @@ struct BadInputTests {
     @Test("Every field of a wrong type is named in one answer")
     func wrongTypes() async throws {
         let document = TestGateway.document([
-            "user_id": "1.5", "amount": "true", "merchant": "[1]", "location": #"{"a":1}"#,
+            "user_id": "1.5", "amount": "true", "merchant": "[1]", "kind": #"{"a":1}"#,
         ])
         let response = try await refused(document, 422)
         #expect(
@@ -36,7 +36,7 @@ struct BadInputTests {
                 "user_id": "must be a string or an integer, not a number with a fraction or an exponent",
                 "amount": "must be a number or a string, not a boolean",
                 "merchant": "must be a string, not an array",
-                "location": "must be a string, not an object",
+                "kind": "must be a string, not an object",
             ])
     }
 
@@ -83,30 +83,29 @@ struct BadInputTests {
     func megabyteString() async throws {
         let document = TestGateway.document(["merchant": "\"" + String(repeating: "x", count: 1 << 20) + "\""])
         let response = try await refused(document, 413)
-        #expect(try response.problem("too-large")["detail"] as? String == "the body is larger than 65536 bytes")
+        #expect(try response.problem("too-large")["detail"] as? String == "the body is larger than 1048576 bytes")
     }
 
-    @Test("A megabyte in chunks, without its length, is a 413 as well")
+    @Test("Two megabytes in chunks, without their length, are a 413 as well")
     func megabyteInChunks() async throws {
         try await TestGateway.run { gateway in
             let response = try await gateway.request(
                 "POST", "/transactions", headers: ["Content-Type: application/json", "Transfer-Encoding: chunked"],
-                body: [UInt8](repeating: 0x20, count: 1 << 20))
+                body: [UInt8](repeating: 0x20, count: 2 << 20))
             #expect(response.status == 413)
             _ = try response.problem("too-large")
         }
     }
 
-    @Test("Bytes that are not UTF-8 are a 400")
+    @Test("Bytes that are not UTF-8 are a 400 in an import")
     func invalidUTF8() async throws {
         try await TestGateway.run { gateway in
             var document = Array(TestGateway.document().utf8)
             document.insert(0xFF, at: try #require(document.firstIndex(of: UInt8(ascii: "B"))))
             let response = try await gateway.request(
-                "POST", "/transactions", headers: ["Content-Type: application/json"], body: document)
+                "POST", "/import", headers: ["Content-Type: application/x-ndjson"], body: document)
             #expect(response.status == 400)
-            let detail = try response.problem("malformed-document")["detail"] as? String
-            #expect(detail?.hasSuffix("the bytes are not UTF-8") == true)
+            #expect(response.text.contains("the bytes are not UTF-8"))
         }
     }
 

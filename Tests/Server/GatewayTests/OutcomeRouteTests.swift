@@ -9,7 +9,7 @@ import Testing
             (#""provider_reference":17,"fields":{"cvc":"fail","eci":5,"tds":true,"avs":null}"#, nil),
             (#""provider_reference":"","outcome_code":"","fields":[]"#, nil),
             (#""provider_reference":"\#(id)""#, "provider_reference"),
-            (#""provider_reference":"\#(String(repeating: "x", count: 129))""#, "provider_reference"),
+            (#""provider_reference":"\#(String(repeating: "x", count: 129))""#, nil),
             (#""fields":{"a":{}}"#, nil), (#""fields":{"a":{"b":1}}"#, "fields.a"),
             (#""fields":{"a b":1}"#, "fields.a b"),
             (#""fields":{"a":1,"a":2}"#, "fields.a"), (#""fields":"a""#, "fields"),
@@ -19,7 +19,8 @@ import Testing
             let id = try await gateway.pay()
             let response = try await gateway.administer(
                 "POST", "/transactions/\(id)/outcome", #"{"outcome":"declined",\#(members)}"#)
-            #expect(response.status == (wrong == nil ? 200 : 422))
+            // One field that can't be used only gets a warning.
+            #expect(response.status == (wrong == nil || wrong!.hasPrefix("fields.") ? 200 : 422))
             #expect(response.text.contains("\"\(wrong ?? "accepted")\""))
         }
     }

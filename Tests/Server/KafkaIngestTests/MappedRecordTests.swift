@@ -81,6 +81,20 @@ import Testing
         #expect(try event("\0\0\0\0\u{7}" + Self.posted, decoder()) == event(Self.posted, decoder()))
     }
 
+    @Test func `is a payment whatever its customer has typed`() throws {
+        let typed = """
+            {"id":7,"buyer":{"id":"ada\\ud800"},"total":1,"card":{"brand":"\(String(repeating: "x", count: 2_000))"},\
+            "ip":"localhost:x","device_id":{"a":1},"fields":{"a":[1],"email":"ada@example.org","b":"\\udc00"}}
+            """
+        guard case .payment(let payment) = try event(typed, decoder(source())) else {
+            throw RecordFault(.invalidFields, "no payment")
+        }
+        #expect(payment.warnings.map(\.field).sorted() == ["device_id", "fields.a", "fields.b", "fields.brand", "ip"])
+        #expect(payment.transaction.fields.all.map(\.name) == ["b", "brand", "email"])
+        let posted = try self.payment(Self.posted.replacing("ada", with: #"ada\ud800"#), decoder())
+        #expect(payment.transaction.userID == posted?.userID)
+    }
+
     @Test func `has the same id when it is replayed`() throws {
         let decoder = decoder(try source())
         guard case .payment(let first) = decoder.read(record(Self.order), of: Self.partition, clusterID: "c"),

@@ -215,7 +215,7 @@ import Testing
         #expect(fault(KafkaReceivedRecord(offset: 0, value: Array("{\"user_id\":".utf8)))?.code == .notJSON)
         let incomplete = fault(KafkaReceivedRecord(offset: 0, value: Array("{\"user_id\": \"u\"}".utf8)))
         #expect(incomplete?.code == .invalidFields && incomplete?.detail.contains("amount is required") == true)
-        let large = fault(KafkaReceivedRecord(offset: 0, value: [UInt8](repeating: 32, count: 70_000)))
+        let large = fault(KafkaReceivedRecord(offset: 0, value: [UInt8](repeating: 32, count: 1_100_000)))
         #expect(large?.code == .tooLarge)
         var short = envelope(1, topic: "payments")
         short.value = [1, 2, 3]

@@ -37,8 +37,8 @@ import Testing
         ("[2001:db8::1]:80", "2001:db8::1"), ("2001:db8::1:80", "2001:db8::1:80"), ("fe80::1%eth0", "fe80::1"),
         ("192.0.2.1:", nil), ("192.0.2.1:65536", nil), ("[2001:db8::1", nil), ("host:80", nil),
     ])
-    func `an IP address loses its port and brackets`(text: String, address: String?) {
-        #expect((try? parse(#""ip":"\#(text)""#)).map { $0.transaction.ip ?? "absent" } == address)
+    func `an IP address loses its port and brackets`(text: String, address: String?) throws {
+        #expect(try parse(#""ip":"\#(text)""#).transaction.ip == address)
     }
 
     @Test(arguments: [

@@ -8,7 +8,7 @@ import Testing
 @Suite struct OwnFieldsParserTests {
     private func parse(_ fields: [UInt8]) throws -> OwnFields {
         let document = Array(#"{"kind":"login","fields":"#.utf8) + fields + Array("}".utf8)
-        return try TransactionParser().parse(document, nowMicroseconds: 1_800_000_000_000_000).transaction.fields
+        return try strictParser.parse(document, nowMicroseconds: 1_800_000_000_000_000).transaction.fields
     }
 
     @Test("any fields come back from their JSON, and damaged JSON is refused or read", arguments: seeds(4) as [UInt64])

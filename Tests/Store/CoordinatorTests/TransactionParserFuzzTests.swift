@@ -69,7 +69,7 @@ struct TransactionParserFuzzTests {
     @Test("Twenty thousand documents", arguments: seeds(4) as [UInt64])
     func agreement(seed: UInt64) throws {
         var generator = DocumentGenerator(seed: seed)
-        let parser = TransactionParser()
+        let parser = strictParser
         var accepted = 0
         var refused = 0
         for _ in 0..<5_000 {

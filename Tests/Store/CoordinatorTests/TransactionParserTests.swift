@@ -5,15 +5,22 @@ import Testing
 /// 2026-11-23.
 private let now: Int64 = 1_795_400_000_000_000
 
+/// It refuses what the parser of live payments repairs.
+var strictParser: TransactionParser {
+    var parser = TransactionParser()
+    parser.isImport = true
+    return parser
+}
+
 private func parse(_ document: String) throws(TransactionParserError) -> SubmittedTransaction {
-    try TransactionParser().parse(Array(document.utf8), nowMicroseconds: now)
+    try strictParser.parse(Array(document.utf8), nowMicroseconds: now)
 }
 
 /// The error of a document that must not be taken.
 private func failure(_ document: [UInt8], sourceLocation: SourceLocation = #_sourceLocation) -> TransactionParserError?
 {
     do throws(TransactionParserError) {
-        _ = try TransactionParser().parse(document, nowMicroseconds: now)
+        _ = try strictParser.parse(document, nowMicroseconds: now)
         Issue.record("the document was taken", sourceLocation: sourceLocation)
         return nil
     } catch {
@@ -170,7 +177,7 @@ struct TransactionParserTests {
 
     @Test("A document past its bound is refused unread")
     func tooLarge() {
-        #expect(failure([UInt8](repeating: 0x20, count: 65_537)) == .tooLarge(limit: 65_536))
+        #expect(failure([UInt8](repeating: 0x20, count: 1_048_577)) == .tooLarge(limit: 1_048_576))
     }
 
     @Test("All faults are listed at once, in the order of the schema")

@@ -48,6 +48,9 @@ package struct JSONCursor {
         /// For the rows of files that other programs have written. `NaN`, which Python writes for a missing number, counts
         /// as null, and so does its `Infinity`. Strings need not be UTF-8, and values may be nested more deeply.
         case lenient
+        /// For payments that wait for a decision, whose strings hold what a customer has typed. As `lenient`, but a string may
+        /// also have control characters, unknown escapes and lone surrogates, and values may be nested to any depth.
+        case typedText
 
         /// A payment has one level, so many more in a request can only be a mistake.
         fileprivate var maxDepth: Int { self == .strict ? 16 : 64 }
@@ -107,13 +110,26 @@ package struct JSONCursor {
         return String(decoding: JSONUnescape.bytes(of: bytes), as: UTF8.self)
     }
 
+    /// The same, or nil if it is not valid UTF-8.
+    package func validContent(of text: JSONText) -> String? {
+        let bytes = UnsafeBufferPointer(start: base + text.start, count: text.end - text.start)
+        guard text.hasEscapes else { return String(validating: bytes, as: UTF8.self) }
+        return String(validating: JSONUnescape.bytes(of: bytes), as: UTF8.self)
+    }
+
     /// Reads any value. The content of an array or object is checked and skipped.
     package mutating func value(depth: Int = 1) throws(JSONSyntaxError) -> JSONValue {
         switch current {
         case UInt8(ascii: "\""):
             return .string(try string())
-        case UInt8(ascii: "I") where mode == .lenient,
-            UInt8(ascii: "-") where mode == .lenient && position + 1 < count && base[position + 1] == UInt8(ascii: "I"):
+        case UInt8(ascii: "[") where mode == .typedText && depth >= mode.maxDepth:
+            try skipToClosingBracket()
+            return .array
+        case UInt8(ascii: "{") where mode == .typedText && depth >= mode.maxDepth:
+            try skipToClosingBracket()
+            return .object
+        case UInt8(ascii: "I") where mode != .strict,
+            UInt8(ascii: "-") where mode != .strict && position + 1 < count && base[position + 1] == UInt8(ascii: "I"):
             _ = take(UInt8(ascii: "-"))
             try literal("Infinity")
             return .null
@@ -122,7 +138,7 @@ package struct JSONCursor {
         case UInt8(ascii: "n"):
             try literal("null")
             return .null
-        case UInt8(ascii: "N") where mode == .lenient:
+        case UInt8(ascii: "N") where mode != .strict:
             try literal("NaN")
             return .null
         case UInt8(ascii: "t"):
@@ -157,12 +173,12 @@ package struct JSONCursor {
             }
             if byte == UInt8(ascii: "\\") {
                 text.hasEscapes = true
-                try skipEscape()
+                if mode == .typedText { position = min(position + 2, count) } else { try skipEscape() }
             } else if byte >= 0x80, mode == .strict {
                 let length = utf8SequenceLength()
                 guard length > 0 else { throw failure("the bytes are not UTF-8") }
                 position += length
-            } else if byte < 0x20 {
+            } else if byte < 0x20, mode != .typedText {
                 throw failure("a control character in a string must be escaped")
             } else {
                 position += 1
@@ -283,6 +299,23 @@ package struct JSONCursor {
             throw failure("a value is expected")
         }
         position += length
+    }
+
+    /// Skips an array or an object without recursion. It only counts the brackets outside of strings.
+    private mutating func skipToClosingBracket() throws(JSONSyntaxError) {
+        var open = 0
+        repeat {
+            guard !isAtEnd else { throw failure("the document ends too early") }
+            switch current {
+            case UInt8(ascii: "\""):
+                _ = try string()
+                continue
+            case UInt8(ascii: "["), UInt8(ascii: "{"): open += 1
+            case UInt8(ascii: "]"), UInt8(ascii: "}"): open -= 1
+            default: break
+            }
+            position += 1
+        } while open > 0
     }
 
     private mutating func skipArray(depth: Int) throws(JSONSyntaxError) {

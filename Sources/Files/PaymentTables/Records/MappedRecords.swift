@@ -1,6 +1,14 @@
 public import Detection
 public import Tables
 
+/// What the reading of a live record leaves to its caller, which repairs values as the API does.
+public struct UncheckedValues: Sendable {
+    /// The JSON text of the column `fields`.
+    public var fieldsObject: String?
+    /// The names of the optional values that could not be read.
+    public var dropped: [String] = []
+}
+
 /// An outcome that comes apart from its payment.
 public struct OutcomeRow: Sendable {
     /// The payment's id or reference.
@@ -9,6 +17,7 @@ public struct OutcomeRow: Sendable {
     public let code: String?
     public let providerReference: String?
     public let fields: [OwnFields.Field]
+    public let unchecked: UncheckedValues
     /// When it became known; nil if the record does not say.
     public let microseconds: Int64?
 }
@@ -96,7 +105,8 @@ public final class MappedRecords {
         }
         return OutcomeRow(
             name: name, outcome: outcome, code: try table.text(.outcomeCode, row), providerReference: providerReference,
-            fields: try own.fields(of: row, in: table, object: try table.text(.fields, row), unread: []),
+            fields: try own.fields(of: row, in: table, object: nil, unread: []),
+            unchecked: UncheckedValues(fieldsObject: try table.text(.fields, row)),
             microseconds: try table.time(.occurredAt, row))
     }
 

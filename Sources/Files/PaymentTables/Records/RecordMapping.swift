@@ -71,6 +71,7 @@ public struct RecordMapping: Sendable, Equatable {
         // A record's status may change later, and only the mapping may filter it out.
         options.readsStatusWords = false
         options.keepsPlaceholders = true
+        options.isLive = true
         self.options = options
         self.content = content
         self.yaml = yaml
@@ -84,6 +85,11 @@ public struct RecordMapping: Sendable, Equatable {
     /// These have the ids and references that name the record's payment.
     public var paymentKeys: [String] {
         [ColumnRole.id, .reference, .providerReference].flatMap { options.mapping.columns[$0] ?? [] }
+    }
+
+    /// These have the ids of a payment, its customer, its device and its merchant.
+    public var idKeys: [String] {
+        paymentKeys + [ColumnRole.userID, .deviceID, .merchantID].flatMap { options.mapping.columns[$0] ?? [] }
     }
 
     /// The keys that have the provider's id.

@@ -28,7 +28,13 @@ package enum SharedDetail: Int, CaseIterable, Sendable {
         }
     }
 
-    fileprivate init?(field name: UnsafeRawBufferPointer) {
+    package init?(field name: String) {
+        var name = name
+        guard let detail = name.withUTF8({ SharedDetail(field: UnsafeRawBufferPointer($0)) }) else { return nil }
+        self = detail
+    }
+
+    init?(field name: UnsafeRawBufferPointer) {
         func isNamed(_ text: StaticString) -> Bool {
             name.count == text.utf8CodeUnitCount && text.withUTF8Buffer { $0.elementsEqual(name) }
         }
@@ -47,10 +53,7 @@ package enum SharedDetail: Int, CaseIterable, Sendable {
 extension OwnFields {
     /// The field that holds this detail. Of several the last counts, as in `PaymentEvent.setDetails`.
     package func field(of detail: SharedDetail) -> Field? {
-        all.last { field in
-            let isNamed = Array(field.name.utf8).withUnsafeBytes { SharedDetail(field: $0) == detail }
-            return isNamed && field.form != .boolean && !field.value.isEmpty
-        }
+        all.last { SharedDetail(field: $0.name) == detail && $0.form != .boolean && !$0.value.isEmpty }
     }
 }
 

@@ -105,9 +105,13 @@ package struct Blocks: Sendable, Equatable {
     /// Sorted by name, so that every node gives the reasons in one order.
     private var groups: [Group] = []
 
+    package init() {}
+
     package var isEmpty: Bool { groups.isEmpty }
     /// The own fields that have blocks. With any, events need their `texts`.
     package var fieldCount: Int { groups.count(where: { !$0.field.isEmpty }) }
+
+    package func has(_ kind: BlockKind) -> Bool { groups.contains { $0.kind == kind } }
 
     package mutating func removeAll(of kind: BlockKind) { groups.removeAll { $0.kind == kind } }
 

@@ -98,7 +98,7 @@ private struct ImportLines {
 
     init(parser: TransactionParser, now: Int64) {
         self.parser = parser
-        self.parser.acceptsCourse = true
+        self.parser.isImport = true
         self.now = now
     }
 

@@ -24,16 +24,16 @@ extension Route {
 extension Responder {
     fileprivate func postOutcome(_ request: Request) async throws -> Reply {
         var fields = try DocumentFields(request.body)
-        let given = fields.outcome(of: .unknown)
+        let given = fields.outcome(at: ledger)
         try fields.finish()
-        var report = given!
+        var report = given!.report
         let made = try await commit(&report, for: request)
         let id = report.id
         let result = made.outcome[0]
         guard result != .unknownTransaction else { throw Problem(.notFound, "there is no transaction \(id)") }
         guard let fault = result.fault else {
             var answer = OutcomeAnswer(transactionID: "\(id)", status: OutcomeStatus(result), logIndex: made.index)
-            answer.warnings = warnings(about: report)
+            answer.warnings = warnings(about: given!)
             return try reply(answer)
         }
         let kind: Problem.Kind = if case .referenceTaken = result { .referenceReused } else { .outcomeDiffers }
@@ -65,8 +65,8 @@ extension Responder {
         return Reply(.ok, json.bytes)
     }
 
-    private func warnings(about report: OutcomeReport) -> [InputFault]? {
-        let found = ledger.warnings(about: report)
+    private func warnings(about given: GivenOutcome) -> [InputFault]? {
+        let found = given.unusable.map(\.warning) + ledger.warnings(about: given.report)
         return found.isEmpty ? nil : found.map { InputFault(field: $0.field, detail: $0.reason) }
     }
 
@@ -76,13 +76,13 @@ extension Responder {
         // An outcome is final, and that of a lost attempt must not land on another attempt of its order.
         let lines = try await lines(of: request.body, "outcome", maxBytes: maximumOutcomeBytes, triesSecondName: false)
         {
-            $0.outcome(of: unknown)
+            $0.outcome(at: ledger)
         }
         var results = lines.map {
             OutcomeResults.Line(line: $0.number, transactionID: $0.id?.description, errors: $0.faults)
         }
         let valid = lines.enumerated().compactMap { place, line -> (place: Int, report: OutcomeReport)? in
-            guard var report = line.content else { return nil }
+            guard var report = line.content?.report else { return nil }
             report.id = line.id ?? unknown
             return (place, report)
         }
@@ -92,8 +92,8 @@ extension Responder {
         for start in stride(from: 0, to: valid.count, by: partSize) {
             let part = valid[start...].prefix(partSize)
             let made = try await services.payments.report(part.map(\.report), by: request.author.part(start))
-            for ((place, report), result) in zip(part, made.outcome) {
-                results[place].warnings = warnings(about: report)
+            for ((place, _), result) in zip(part, made.outcome) {
+                results[place].warnings = lines[place].content.flatMap(warnings)
                 results[place].status = OutcomeStatus(result)
                 results[place].errors = result.fault.map { [InputFault(field: $0.field, detail: $0.reason)] }
             }
@@ -103,16 +103,26 @@ extension Responder {
     }
 }
 
+/// An outcome as a client has sent it. Its report names no payment yet.
+private struct GivenOutcome {
+    let report: OutcomeReport
+    let unusable: [UnusableValue]
+}
+
 extension DocumentFields {
     /// Nil if a fault was added.
-    fileprivate mutating func outcome(of id: TransactionID) -> OutcomeReport? {
+    fileprivate mutating func outcome(at ledger: Coordinator) -> GivenOutcome? {
         let outcome: PaymentOutcome? = string("outcome").flatMap { name in
             PaymentOutcome(name: name) ?? fault("outcome", "must be \"authorised\" or \"declined\"")
         }
         let code = isEmpty("outcome_code") ? nil : optionalID("outcome_code", as: .outcomeCode)
         let reference = providerReference()
-        guard let fields = ownFields(), let outcome else { return nil }
-        return OutcomeReport(id: id, outcome: outcome, code: code, providerReference: reference, fields: fields)
+        var unusable: [UnusableValue] = []
+        let fields = ownFields(preferring: { ledger.intake.reads(field: $0) }, &unusable)
+        guard let fields, let outcome else { return nil }
+        let report = OutcomeReport(
+            id: .unknown, outcome: outcome, code: code, providerReference: reference, fields: fields)
+        return GivenOutcome(report: report, unusable: unusable)
     }
 }
 

@@ -127,11 +127,10 @@ extension Responder {
 
 extension Request {
     fileprivate func userID() throws(Problem) -> String {
-        let user = try name()
-        guard user.hasAtMost(characters: PaymentField.userID.limit!) else {
-            throw Problem(.notFound, "a user's id has at most \(PaymentField.userID.limit!) characters")
-        }
-        return user
+        let given = try name()
+        let stored = PaymentField.userID.storedForm(of: given.inNormalForm)
+        // Stored payments may have the id in the spelling that was given.
+        return stored == given.inNormalForm ? given : stored
     }
 
     /// Keeps what the request does not name. A period for labels that was the ordinary one goes on following it.

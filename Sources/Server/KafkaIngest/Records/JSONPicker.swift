@@ -64,7 +64,7 @@ struct JSONPicker {
 
     mutating func read(_ document: UnsafeBufferPointer<UInt8>) throws(JSONSyntaxError) {
         for slot in values.indices { values[slot] = nil }
-        var cursor = JSONCursor(document, mode: .lenient)
+        var cursor = JSONCursor(document, mode: .typedText)
         cursor.skipSpace()
         try readObject(&cursor, slot: 0, depth: 1)
         cursor.skipSpace()

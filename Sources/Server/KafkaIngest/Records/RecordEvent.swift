@@ -14,22 +14,28 @@ package enum RecordEvent: Sendable, Equatable {
 
 extension RecordEvent {
     /// - Parameter recordTime: for a payment or a label that has no time.
-    init(_ row: MappedRecords.Row, of source: TopicSource, recordTime: Int64, now: Int64) throws(RecordFault) {
+    init(
+        _ row: MappedRecords.Row, of source: TopicSource, recordTime: Int64, now: Int64, intake: () -> Intake
+    ) throws(RecordFault) {
         switch row {
-        case .payment(var row, let hasTime):
+        case .payment(var row, var hasTime):
+            let tooLate = hasTime ? UnusableValue(occurredAt: row.microseconds, arrivingAt: now) : nil
+            if tooLate != nil { hasTime = false }
             if !hasTime { row.microseconds = recordTime }
-            self = .payment(try Self.payment(row, hasTime: hasTime, now: now))
+            var submitted = try Self.payment(row, hasTime: hasTime, now: now, intake)
+            if let tooLate { submitted.warnings.append(tooLate.warning) }
+            self = .payment(submitted)
             try addPrefix(of: source)
         case .outcome(let row):
-            let name = row.name == row.providerReference ? row.name : source.reference(row.name)
-            self = .outcome(try Self.report(row), of: try Self.named([name]), at: row.microseconds)
+            let name = row.name == row.providerReference ? row.name : source.storedReference(row.name)
+            self = .outcome(try Self.report(row, intake), of: Self.named([name]), at: row.microseconds)
         case .label(let row):
             // An own id may come twice, as 5001 and as 5001.0.
             let own = [row.id, row.reference].compactMap(\.self)
             let names = row.names.map { name in
-                own.contains { name == $0 || name.hasPrefix($0 + ".") } ? source.reference(name) : name
+                own.contains { name == $0 || name.hasPrefix($0 + ".") } ? source.storedReference(name) : name
             }
-            self = .label(try Self.label(row, recordTime: recordTime, now: now), of: try Self.named(names))
+            self = .label(try Self.label(row, recordTime: recordTime, now: now), of: Self.named(names))
         }
     }
 
@@ -39,14 +45,15 @@ extension RecordEvent {
             let reference = submitted.transaction[.reference]
         else { return }
         var payment = submitted.transaction
-        payment[.reference] = source.reference(reference)
+        payment[.reference] = source.storedReference(reference)
         try Self.refuse(payment.validate())
-        self = .payment(
-            SubmittedTransaction(transaction: payment, id: submitted.id, isOccurrenceGiven: submitted.isOccurrenceGiven)
-        )
+        var prefixed = SubmittedTransaction(
+            transaction: payment, id: submitted.id, isOccurrenceGiven: submitted.isOccurrenceGiven)
+        prefixed.warnings = submitted.warnings
+        self = .payment(prefixed)
     }
 
-    private static func payment(_ row: PaymentRow, hasTime: Bool, now: Int64) throws(RecordFault)
+    private static func payment(_ row: PaymentRow, hasTime: Bool, now: Int64, _ intake: () -> Intake) throws(RecordFault)
         -> SubmittedTransaction
     {
         var payment = Transaction(amount: .noMoney, occurredAtMicroseconds: row.microseconds)
@@ -70,18 +77,35 @@ extension RecordEvent {
         payment[.outcome] = row.outcome?.name
         payment[.outcomeCode] = row.outcomeCode
         payment.country = row.country
-        if !row.fields.isEmpty { payment.fields = OwnFields(row.fields) }
+        var unusable = row.unchecked.dropped.map { UnusableValue($0, "can't be read", .dropped) }
+        payment.fields = ownFields(row.fields, row.unchecked, intake, &unusable)
         if !payment.isInNormalForm { payment = payment.inNormalForm }
-        try refuse(payment.validate() + payment.faults(arrivingAt: now))
-        return SubmittedTransaction(transaction: payment, id: id, isOccurrenceGiven: hasTime)
+        var invalid = payment.validate()
+        if !invalid.isEmpty {
+            unusable += payment.repairTexts()
+            invalid = payment.validate()
+        }
+        try refuse(invalid + payment.faults(arrivingAt: now))
+        var submitted = SubmittedTransaction(transaction: payment, id: id, isOccurrenceGiven: hasTime)
+        submitted.warnings = unusable.map(\.warning)
+        return submitted
     }
 
-    private static func report(_ row: OutcomeRow) throws(RecordFault) -> OutcomeReport {
+    private static func ownFields(
+        _ columns: [OwnFields.Field], _ unchecked: UncheckedValues, _ intake: () -> Intake,
+        _ unusable: inout [UnusableValue]
+    ) -> OwnFields {
+        let object = unchecked.fieldsObject.map(OwnFieldsScan.init)
+        unusable += object?.unusable ?? []
+        // A customer may choose the names in the object, and those must not displace a column.
+        return OwnFields(
+            repairing: columns + (object?.found ?? []), preferring: { intake().reads(field: $0) }, &unusable)
+    }
+
+    private static func report(_ row: OutcomeRow, _ intake: () -> Intake) throws(RecordFault) -> OutcomeReport {
         var faults: [InvalidField] = []
-        let code = row.code?.normalOrNil
-        let reference = row.providerReference?.normalOrNil
-        if let code { Transaction.check(code, .outcomeCode, &faults) }
-        if let reference { Transaction.check(reference, .providerReference, &faults) }
+        let code = (row.code?.normalOrNil).map(PaymentField.outcomeCode.storedForm(of:))
+        let reference = (row.providerReference?.normalOrNil).map(PaymentField.providerReference.storedForm(of:))
         if let reference, TransactionID(reference) != nil {
             faults.append(
                 InvalidField(field: "provider_reference", reason: "must not have the form of a transaction_id"))
@@ -91,9 +115,10 @@ extension RecordEvent {
             faults.append(InvalidField(field: "outcome_code", reason: "must not contain control characters"))
         }
         try refuse(faults)
+        var unusable: [UnusableValue] = []
         return OutcomeReport(
             id: TransactionID(rawValue: 0), outcome: row.outcome, code: code, providerReference: reference,
-            fields: OwnFields(row.fields))
+            fields: ownFields(row.fields, row.unchecked, intake, &unusable))
     }
 
     private static func label(_ row: LabelRow, recordTime: Int64, now: Int64) throws(RecordFault) -> ProposedLabel {
@@ -112,16 +137,20 @@ extension RecordEvent {
             labelledAtMicroseconds: row.microseconds ?? recordTime)
     }
 
-    private static func named(_ names: [String]) throws(RecordFault) -> NamedPayment {
+    private static func named(_ names: [String]) -> NamedPayment {
         if let id = names.lazy.compactMap({ TransactionID($0) }).first { return .id(id) }
-        var faults: [InvalidField] = []
-        for name in names { Transaction.check(name, .reference, &faults) }
-        try refuse(faults)
-        return .references(names)
+        return .references(names.map(PaymentField.reference.storedForm(of:)))
     }
 
     private static func refuse(_ faults: [InvalidField]) throws(RecordFault) {
         guard faults.isEmpty else { throw RecordFault(.invalidFields, "\(TransactionParserError.fields(faults))") }
+    }
+}
+
+extension TopicSource {
+    /// A payment's reference is shortened before it gets the prefix, and may be too long again with it.
+    fileprivate func storedReference(_ given: String) -> String {
+        PaymentField.reference.storedForm(of: reference(PaymentField.reference.storedForm(of: given)))
     }
 }
 

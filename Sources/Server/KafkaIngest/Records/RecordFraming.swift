@@ -22,7 +22,7 @@ enum RecordFraming {
         _ json: UnsafeBufferPointer<UInt8>, _ body: (UnsafeBufferPointer<UInt8>) throws(Failure) -> Result
     ) throws(Failure) -> Result {
         guard json.first == UInt8(ascii: "\"") else { return try body(json) }
-        var cursor = JSONCursor(json, mode: .lenient)
+        var cursor = JSONCursor(json, mode: .typedText)
         guard let text = try? cursor.string(), cursor.isAtEnd else { return try body(json) }
         return try JSONUnescape.bytes(of: UnsafeBufferPointer(rebasing: json[text.start..<text.end]))
             .withUnsafeBufferPointer(body)

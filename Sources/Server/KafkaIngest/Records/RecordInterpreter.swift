@@ -116,7 +116,7 @@ package final class RecordInterpreter: Sendable {
                 return event
             }
             guard let row = try reader.row(of: record) else { return .skipped(.filter) }
-            return try RecordEvent(row, of: reader.source, recordTime: recordTime, now: now)
+            return try RecordEvent(row, of: reader.source, recordTime: recordTime, now: now, intake: parser.intake)
         }
         return event ?? .skipped(.tombstone)
     }

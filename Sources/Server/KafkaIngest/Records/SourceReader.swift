@@ -156,10 +156,6 @@ final class SourceReader: @unchecked Sendable {
         guard scale == nil || !value.isString else {
             throw RecordFault(.invalidFields, "\(keys[column]) is no decimal of at most 16 bytes in base64")
         }
-        // Repaired bytes would make one id of several.
-        guard value.bytes.allSatisfy({ $0 < 0x80 }) || String(validating: value.bytes, as: UTF8.self) != nil else {
-            throw RecordFault(.invalidFields, "\(keys[column]) is not UTF-8")
-        }
         let type: CellType
         switch value.kind {
         case .null: return
@@ -170,7 +166,16 @@ final class SourceReader: @unchecked Sendable {
             guard value.bytes.count > 2 else { return }
             type = .json
         }
-        value.withContent { cells.set(column, UnsafeRawBufferPointer($0), as: type) }
+        value.withContent { bytes in
+            guard !bytes.allSatisfy({ $0 < 0x80 }), String(validating: bytes, as: UTF8.self) == nil else {
+                return cells.set(column, UnsafeRawBufferPointer(bytes), as: type)
+            }
+            // Replacing bytes would make one id of several.
+            let isID = source.mapping?.idKeys.contains(keys[column]) == true
+            let text =
+                isID ? PaymentField.userID.storedForm(ofUnusable: Array(bytes)) : String(decoding: bytes, as: UTF8.self)
+            cells.set(column, text: text, as: type)
+        }
     }
 
     private func decimal(_ value: JSONPicker.Value, scale: Int?) -> String? {

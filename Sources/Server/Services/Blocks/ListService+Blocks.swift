@@ -91,9 +91,8 @@ extension ListService {
             }
             text = network
         }
-        var faults: [InvalidField] = []
-        if kind == .user || kind == .device { Transaction.check(text, kind == .user ? .userID : .deviceID, &faults) }
-        if let fault = faults.first { throw invalid(fault.reason) }
+        if kind == .user { text = PaymentField.userID.storedForm(of: text) }
+        if kind == .device { text = PaymentField.deviceID.storedForm(of: text) }
         guard !text.isEmpty, text.hasAtMost(characters: ListedValue.maximumLength) else {
             throw invalid("must have 1 to \(ListedValue.maximumLength) characters")
         }

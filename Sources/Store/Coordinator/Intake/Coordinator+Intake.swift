@@ -15,8 +15,11 @@ extension Coordinator {
     /// The intake with the placeholders and declared fields in force, as far as this node has applied the log.
     public var intake: Intake {
         let lookUp = options.ipLookUp
-        return known {
-            Intake(placeholders: $0.registry.placeholders, declared: $0.registry.program.fields, lookUp: lookUp)
+        return known { state in
+            var intake = Intake(
+                placeholders: state.registry.placeholders, declared: state.registry.program.fields, lookUp: lookUp)
+            intake.blocks = state.registry.valueLists.blocks
+            return intake
         }
     }
 

@@ -19,11 +19,17 @@ public struct Intake: Sendable {
     public let placeholders: Placeholders
     private let declared: [DeclaredField]
     private let lookUp: IPLookUp?
+    var blocks = Blocks()
 
     public init(placeholders: Placeholders, declared: [DeclaredField] = [], lookUp: IPLookUp? = nil) {
         self.lookUp = lookUp
         self.placeholders = placeholders
         self.declared = declared
+    }
+
+    /// Whether the rules declare this own field, or it has blocks.
+    package func reads(field name: String) -> Bool {
+        declared.contains { $0.name == name } || blocks.has(.field(name))
     }
 
     /// Returns the fields that had a placeholder.

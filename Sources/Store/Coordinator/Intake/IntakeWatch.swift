@@ -47,7 +47,9 @@ public final class IntakeWatch: Sendable {
             for warning in payment.warnings {
                 let fits =
                     state.counts.mistyped.count < Self.maximumFields || state.counts.mistyped[warning.field] != nil
-                state.counts.mistyped[fits ? warning.field : "other", default: 0] += 1
+                // A name that is not valid may be a customer's text.
+                let isName = OwnFields.isValid(name: String(warning.field.trimmingPrefix("fields.")))
+                state.counts.mistyped[fits && isName ? warning.field : "other", default: 0] += 1
             }
             guard isLive else { return }
             if state.ring.count < Self.ringSize { state.ring.append(sample) } else { state.ring[state.next] = sample }

@@ -1,5 +1,4 @@
 public import API
-public import Detection
 import Glibc
 import Ledger
 
@@ -60,12 +59,12 @@ public struct TransactionBatchParser: Sendable {
     public init(
         maxBytes: Int = TransactionBatchParser.defaultMaxBytes, maxLines: Int = TransactionBatchParser.defaultMaxLines,
         maxLineBytes: Int = TransactionParser.defaultMaxDocumentBytes,
-        placeholders: @escaping @Sendable () -> Placeholders = { .standard }
+        intake: @escaping @Sendable () -> Intake = { .standard }
     ) {
         precondition(maxBytes > 0 && maxLines > 0, "a batch has at least one byte and one line")
         self.maxBytes = maxBytes
         self.maxLines = maxLines
-        parser = TransactionParser(maxDocumentBytes: maxLineBytes, placeholders: placeholders)
+        parser = TransactionParser(maxDocumentBytes: maxLineBytes, intake: intake)
     }
 
     /// - Parameter nowMicroseconds: the time of transactions without their own.

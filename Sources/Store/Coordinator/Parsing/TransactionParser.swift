@@ -1,35 +1,37 @@
 import API
 import Basics
-public import Detection
+import Detection
 public import Ledger
 
 /// Parses a transaction from JSON in one pass, without building a tree.
 ///
-/// The parser follows RFC 8259 strictly. A document is one object with the fields of the API and no others, each at
-/// most once. An optional field is absent if it is `null`, blank, `[]` or `{}`. `amount` is a number, or a string with
+/// A document is one object with the fields of the API and no others, each at most once. What a customer may have typed
+/// never has a live payment refused: see `UnusableValue`. The lines of an import follow RFC 8259 strictly.
+///
+/// An optional field is absent if it is `null`, blank, `[]` or `{}`. `amount` is a number, or a string with
 /// one, and is never converted to binary floating point. The id of a user, merchant or device may be an integer, which
 /// is the same as its digits in a string. Names and ids are converted to their normal form. A document in UTF-16 or
 /// with a byte-order mark is accepted too.
 public struct TransactionParser: Sendable {
-    /// 64 KiB.
-    public static let defaultMaxDocumentBytes = 65_536
+    /// 1 MiB. That is far more than a payment can store, and as much as web servers accept from a form by default.
+    public static let defaultMaxDocumentBytes = 1 << 20
     /// At most this many unknown or repeated fields are reported, so that an error stays small.
     static let maxReportedFaults = 32
 
     public let maxDocumentBytes: Int
-    /// Whether a document may have the member `course`, as a line of an import does.
-    public var acceptsCourse = false
-    /// The parser consults the placeholders only for an IP address, a country or a channel that is not valid. `Intake`
-    /// removes all other placeholders.
-    private let placeholders: @Sendable () -> Placeholders
+    /// A line of an import may have the member `course`, and must have no unusable value.
+    public var isImport = false
+    /// The parser consults it only about values that are not valid: whether they are placeholders, and which own fields
+    /// are read.
+    package let intake: @Sendable () -> Intake
 
     public init(
         maxDocumentBytes: Int = TransactionParser.defaultMaxDocumentBytes,
-        placeholders: @escaping @Sendable () -> Placeholders = { .standard }
+        intake: @escaping @Sendable () -> Intake = { .standard }
     ) {
         precondition(maxDocumentBytes > 0, "a document has at least one byte")
         self.maxDocumentBytes = maxDocumentBytes
-        self.placeholders = placeholders
+        self.intake = intake
     }
 
     /// - Parameters:
@@ -40,13 +42,13 @@ public struct TransactionParser: Sendable {
     ) throws(TransactionParserError) -> SubmittedTransaction {
         guard document.count <= maxDocumentBytes else { throw .tooLarge(limit: maxDocumentBytes) }
         return try JSONEncoding.withUTF8(document) { document throws(TransactionParserError) in
-            var scan = DocumentScan(document.assumingMemoryBound(to: UInt8.self), acceptsCourse: acceptsCourse)
+            var scan = DocumentScan(document.assumingMemoryBound(to: UInt8.self), isImport: isImport)
             do throws(JSONSyntaxError) {
                 try scan.run()
             } catch {
                 throw .syntax(offset: error.offset, reason: error.reason)
             }
-            return try scan.transaction(now: nowMicroseconds, otherwise: otherwise ?? nowMicroseconds, placeholders)
+            return try scan.transaction(now: nowMicroseconds, otherwise: otherwise ?? nowMicroseconds, intake)
         }
     }
 
@@ -81,14 +83,15 @@ private struct DocumentScan {
     private var faults: [InvalidField] = []
     /// Faults of unknown and repeated fields.
     private var strayFaults: [InvalidField] = []
-    private let acceptsCourse: Bool
+    private var unusable: [UnusableValue] = []
+    private let isImport: Bool
     private var hasSeenCourse = false
     private var course = Course.wentThrough
 
-    init(_ bytes: UnsafeBufferPointer<UInt8>, acceptsCourse: Bool) {
-        self.acceptsCourse = acceptsCourse
+    init(_ bytes: UnsafeBufferPointer<UInt8>, isImport: Bool) {
+        self.isImport = isImport
         self.bytes = bytes
-        cursor = JSONCursor(bytes)
+        cursor = JSONCursor(bytes, mode: isImport ? .strict : .typedText)
     }
 
     // MARK: Pass over the document
@@ -122,7 +125,7 @@ private struct DocumentScan {
         let isEmptyCollection = cursor.skipEmptyCollection()
         let value = isEmptyCollection ? .null : try cursor.value()
         guard let field else {
-            if acceptsCourse, string(key) == "course" { return readCourse(value) }
+            if isImport, string(key) == "course" { return readCourse(value) }
             addStrayFault(string(key), "is not a field of a transaction; put your own data into \"fields\"")
             return
         }
@@ -135,22 +138,22 @@ private struct DocumentScan {
         switch value {
         case .string(let text) where isBlank(text): empty |= bit
         case .string where field == .fields:
-            addFault(field, mustBe(field) + ", not a string")
+            addWrongType(field, "a string")
         case .string(let text):
             texts[field.rawValue] = text
         case .number(let text):
             if field == .amount || (field.takesIntegers && JSONNumber.isInteger(slice(text))) {
                 texts[field.rawValue] = text
             } else {
-                addFault(field, mustBe(field) + ", not " + (field.takesIntegers ? JSONNumber.nonInteger : "a number"))
+                addWrongType(field, field.takesIntegers ? JSONNumber.nonInteger : "a number")
             }
         case .null: if isEmptyCollection { empty |= bit }
         case .boolean:
-            addFault(field, mustBe(field) + ", not a boolean")
+            addWrongType(field, "a boolean")
         case .array:
-            addFault(field, mustBe(field) + ", not an array")
+            addWrongType(field, "an array")
         case .object:
-            addFault(field, mustBe(field) + ", not an object")
+            addWrongType(field, "an object")
         }
     }
 
@@ -169,6 +172,12 @@ private struct DocumentScan {
         // Most texts begin with a visible ASCII character, which spares the costly normal form.
         let mayBeBlank = first <= UInt8(ascii: " ") || !Unicode.ASCII.isASCII(first) || first == UInt8(ascii: "\\")
         return mayBeBlank && string(text).inNormalForm.isEmpty
+    }
+
+    private mutating func addWrongType(_ field: PaymentField, _ type: String) {
+        let reason = "\(mustBe(field)), not \(type)"
+        guard field.isDispensable else { return addFault(field, reason) }
+        unusable.append(UnusableValue(field.name, reason, .dropped))
     }
 
     private func mustBe(_ field: PaymentField) -> String {
@@ -199,42 +208,53 @@ private struct DocumentScan {
 
     // MARK: Making the transaction
 
-    mutating func transaction(now: Int64, otherwise: Int64, _ placeholders: () -> Placeholders)
+    mutating func transaction(now: Int64, otherwise: Int64, _ intake: () -> Intake)
         throws(TransactionParserError) -> SubmittedTransaction
     {
         let currency = readCurrency()
         var amount: Amount?
         if let currency { amount = readAmount(in: currency) }
-        let occurredAt = readOccurredAt()
+        let occurredAt = readOccurredAt(arrivingAt: now)
         let id = readTransactionID()
         var sent = Transaction(amount: amount ?? .noMoney, occurredAtMicroseconds: occurredAt ?? otherwise)
         for field in PaymentField.texts where isPresent(field) { sent[field] = present(field) }
-        sent.country = readCountry(placeholders)
+        sent.country = readCountry(intake)
         if let ip = sent.ip, !ip.isIPAddress {
             let text = ip.inNormalForm
-            sent.ip = text.bareIPAddress ?? (placeholders().contains(text, in: .ip) ? nil : ip)
+            sent.ip = text.bareIPAddress ?? (intake().placeholders.contains(text, in: .ip) ? nil : ip)
         }
         if let channel = sent.channel, PaymentChannel(name: channel) == nil,
-            placeholders().contains(channel, in: .fields)
+            intake().placeholders.contains(channel, in: .fields)
         {
             sent.channel = nil
         }
         if course == .declined, sent.outcome == nil { sent.outcome = PaymentOutcome.declined.name }
-        if own.faults.isEmpty { sent.fields = own.fields }
+        var unusableFields = own.unusable
+        sent.fields = OwnFields(repairing: own.found, preferring: { intake().reads(field: $0) }, &unusableFields)
         let isInNormalForm = sent.isInNormalForm
-        let transaction = isInNormalForm ? sent : sent.inNormalForm
+        var transaction = isInNormalForm ? sent : sent.inNormalForm
         checkPresence(in: transaction)
-        let invalid = transaction.validate() + transaction.faults(arrivingAt: now)
-        if faults.isEmpty, strayFaults.isEmpty, own.faults.isEmpty, invalid.isEmpty {
+        var invalid = transaction.validate()
+        if !invalid.isEmpty, !isImport {
+            unusable += transaction.repairTexts()
+            invalid = transaction.validate()
+        }
+        invalid += transaction.faults(arrivingAt: now)
+        if isImport {
+            faults += unusable.map(\.fault)
+            strayFaults.insert(contentsOf: unusableFields.map(\.fault), at: 0)
+        }
+        if faults.isEmpty, strayFaults.isEmpty, invalid.isEmpty {
             var submitted = SubmittedTransaction(
                 transaction: transaction, id: id, isOccurrenceGiven: occurredAt != nil,
                 sent: isInNormalForm || !sent.validate().isEmpty ? nil : sent)
             if transaction.outcome == nil { submitted.importedCourse = course }
+            submitted.warnings = (unusable + unusableFields).map(\.warning)
             return submitted
         }
         if currency == nil, isPresent(.amount) { checkAmountForm() }
         let named = Set(faults.map(\.field))
-        throw .fields(inSchemaOrder(faults + invalid.filter { !named.contains($0.field) }) + own.faults + strayFaults)
+        throw .fields(inSchemaOrder(faults + invalid.filter { !named.contains($0.field) }) + strayFaults)
     }
 
     private mutating func checkPresence(in transaction: Transaction) {
@@ -256,18 +276,24 @@ private struct DocumentScan {
     private func isEmpty(_ field: PaymentField) -> Bool { empty >> field.rawValue & 1 == 1 }
     private func isSeen(_ field: PaymentField) -> Bool { seen >> field.rawValue & 1 == 1 }
 
-    private mutating func readCountry(_ placeholders: () -> Placeholders) -> CountryTag? {
+    private mutating func readCountry(_ intake: () -> Intake) -> CountryTag? {
         guard let text = present(.country) else { return nil }
         if let country = Country.meant(by: Array(text.inNormalForm.utf8)) { return country }
-        if placeholders().contains(text.inNormalForm, in: .country) { return nil }
-        addFault(.country, "must be a country of ISO 3166, such as \"US\", \"USA\", 840 or \"United States\"")
+        if intake().placeholders.contains(text.inNormalForm, in: .country) { return nil }
+        let reason = "must be a country of ISO 3166, such as \"US\", \"USA\", 840 or \"United States\""
+        unusable.append(UnusableValue(PaymentField.country.name, reason, .dropped))
         return nil
     }
 
     /// The text of a field that is present.
-    private func present(_ field: PaymentField) -> String? {
+    private mutating func present(_ field: PaymentField) -> String? {
         let text = texts[field.rawValue]
-        return text.isPresent ? string(text) : nil
+        guard text.isPresent else { return nil }
+        if let valid = cursor.validContent(of: text) { return valid }
+        // The other fields have checks of their own.
+        guard field.limit != nil else { return string(text) }
+        unusable.append(UnusableValue(field.name, UnusableValue.notUnicode, .changed))
+        return withContent(text) { field.storedForm(ofUnusable: Array($0)) }
     }
 
     private mutating func readCurrency() -> Currency? {
@@ -295,10 +321,14 @@ private struct DocumentScan {
         }
     }
 
-    private mutating func readOccurredAt() -> Int64? {
+    private mutating func readOccurredAt(arrivingAt now: Int64) -> Int64? {
         let text = texts[PaymentField.occurredAt.rawValue]
         guard text.isPresent else { return nil }
-        if let time = withContent(text, { RFC3339.microseconds(from: $0) }) { return time }
+        if let time = withContent(text, { RFC3339.microseconds(from: $0) }) {
+            guard let tooLate = UnusableValue(occurredAt: time, arrivingAt: now) else { return time }
+            unusable.append(tooLate)
+            return nil
+        }
         addFault(.occurredAt, "must be a time of RFC 3339 with an offset, such as \"2026-11-22T13:45:00.25Z\"")
         return nil
     }

@@ -71,6 +71,15 @@ public enum PaymentField: Int, CaseIterable, Sendable {
     public var isReference: Bool { self == .reference || self == .providerReference }
     public var takesIntegers: Bool { if case .id = row.form { true } else { self == .country } }
 
+    /// Whether a live payment is judged without a value of the wrong type. Without its customer or its merchant it would
+    /// pass their blocks.
+    public var isDispensable: Bool {
+        switch self {
+        case .location, .deviceID, .ip, .channel, .reference, .country, .outcomeCode, .fields, .providerReference: true
+        case .userID, .amount, .currency, .merchant, .occurredAt, .merchantID, .transactionID, .kind, .outcome: false
+        }
+    }
+
     public func isRequired(for kind: EventKind) -> Bool {
         switch self {
         case .merchant: kind == .payment

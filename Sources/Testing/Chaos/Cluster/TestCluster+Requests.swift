@@ -14,7 +14,8 @@ extension TestCluster {
         _ method: String, _ path: String, at node: Int, body: String? = nil, seconds: Int64 = 5
     ) async throws -> HTTPSResponse {
         let request = HTTPSRequest(
-            method, path, token: operatorToken, contentType: body == nil ? nil : "application/json")
+            method, path, token: operatorToken, contentType: body == nil ? nil : "application/json",
+            fields: ClientOperation.confirmation)
         return try await client.request(
             request, to: endpoint(node), body: body.map { ByteBuffer(string: $0) }, timeout: .seconds(seconds))
     }
