@@ -85,28 +85,28 @@ rules:
   - id: blocked_user
     when: user in list blocked_users
     decision: block
-    priority: 100
+    priority: 200
     points: 1
     reason: the customer is on the list of blocked customers
 
   - id: blocked_merchant
     when: merchant in list blocked_merchants
     decision: block
-    priority: 100
+    priority: 200
     points: 1
     reason: the merchant is on the list of blocked merchants
 
   - id: blocked_device
     when: device in list blocked_devices
     decision: block
-    priority: 100
+    priority: 200
     points: 1
     reason: the device is on the list of blocked devices
 
   - id: blocked_country
     when: country in list blocked_countries
     decision: block
-    priority: 100
+    priority: 200
     points: 1
     reason: "{country} is on the list of blocked countries"
 

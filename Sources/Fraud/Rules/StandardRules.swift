@@ -1,6 +1,19 @@
+public import Basics
+
 extension RuleProgram {
     /// The rules of a cluster that has none of its own. docs/analyse/rules.md describes how to change them.
     public static let standard = compiledStandard(standardText)
+
+    private static let standardBeforeV0_6 = compiledStandard(text(blockListPriority: trustPriority))
+
+    /// The standard rules are version 0 of a cluster's rules, so they change only with the cluster's version.
+    public static func standard(in version: ClusterVersion) -> RuleProgram {
+        version < .v0_6 ? standardBeforeV0_6 : standard
+    }
+
+    /// The priorities of the rules that approve by a list, and of those that block by one.
+    static let trustPriority = 100
+    static let blockListPriority = 200
 
     private static func compiledStandard(_ text: String) -> RuleProgram {
         do {
@@ -11,9 +24,14 @@ extension RuleProgram {
     }
 
     /// The numbers are round defaults. Those of the attacks were chosen on generated businesses.
-    public static let standardText = firstRules + attackRules + originRules + detailRules + lastRules
+    public static let standardText = text(blockListPriority: blockListPriority)
 
-    private static let firstRules = """
+    private static func text(blockListPriority: Int) -> String {
+        listRules(blockPriority: blockListPriority) + firstRules + attackRules + originRules + detailRules + lastRules
+    }
+
+    private static func listRules(blockPriority: Int) -> String {
+        """
         # In version 2 the strictest decision counts, unless a rule approves.
         version: 2
 
@@ -37,40 +55,40 @@ extension RuleProgram {
           - id: trusted_user
             when: user in list trusted_users
             decision: approve
-            priority: 100
+            priority: \(trustPriority)
             reason: the customer is on the list of trusted customers
 
           - id: trusted_merchant
             when: merchant in list trusted_merchants
             decision: approve
-            priority: 100
+            priority: \(trustPriority)
             reason: the merchant is on the list of trusted merchants
 
           - id: blocked_user
             when: user in list blocked_users
             decision: block
-            priority: 100
+            priority: \(blockPriority)
             points: 1
             reason: the customer is on the list of blocked customers
 
           - id: blocked_merchant
             when: merchant in list blocked_merchants
             decision: block
-            priority: 100
+            priority: \(blockPriority)
             points: 1
             reason: the merchant is on the list of blocked merchants
 
           - id: blocked_device
             when: device in list blocked_devices
             decision: block
-            priority: 100
+            priority: \(blockPriority)
             points: 1
             reason: the device is on the list of blocked devices
 
           - id: blocked_country
             when: country in list blocked_countries
             decision: block
-            priority: 100
+            priority: \(blockPriority)
             points: 1
             reason: "{country} is on the list of blocked countries"
 
@@ -80,6 +98,11 @@ extension RuleProgram {
             points: 0.5
             reason: the merchant is on the list of watched merchants
 
+
+        """
+    }
+
+    private static let firstRules = """
           # The amount.
           - id: amount_over_limit
             when: amount > 10_000 EUR and kind in [payment, payout]

@@ -86,7 +86,7 @@ import Testing
         #expect(codes(payment, beside) == [], "the unknown fires nothing")
     }
 
-    @Test func listsDecideAndTrustOverrides() throws {
+    @Test func listsDecideAndABlockOverridesTrust() throws {
         var lists = ValueLists()
         for (name, kind) in rules.lists { try lists.apply(.create(name: name, kind: kind)) }
         let payment = event(user: 1, merchant: 2, amount: 20_000_00)
@@ -97,7 +97,8 @@ import Testing
         #expect(rules.outcome(context(payment, lists: lists)).decision == .block)
         try lists.apply(.add(keys: [1], to: "trusted_users"))
         let outcome = rules.outcome(context(payment, lists: lists))
-        #expect(outcome.isApproved)
-        #expect(outcome.reasons[0].code == "trusted_user")
+        #expect(outcome.decision == .block && outcome.reasons[0].code == "blocked_user")
+        try lists.apply(.remove(keys: [1], from: "blocked_users"))
+        #expect(rules.outcome(context(payment, lists: lists)).decision == .approve)
     }
 }

@@ -27,7 +27,7 @@ import Testing
             "change \($0.tag) messages \([$0.messages.plain, $0.messages.conditional, $0.messages.reply])"
         }.sorted()
         lines.append("features \(features.count) \(digest(features.joined(separator: " ")))")
-        lines.append("standard rules \(digest(RuleProgram.standard.text))")
+        lines.append("standard rules \(digest(RuleProgram.standard(in: version).text))")
         lines += migrations.map { "migration \($0.version) \(digest($0.script + ($0.ahead ?? "")))" }
         return lines
     }

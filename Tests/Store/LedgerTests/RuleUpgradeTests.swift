@@ -35,6 +35,21 @@ import Testing
         #expect(business.leader.registry.changesByRuleConversion.isEmpty && business.agrees)
     }
 
+    @Test(arguments: [false, true])
+    func blockListsOutrankTrustFromTheFinishOn(inACopy: Bool) throws {
+        let copy = RuleProgram.standard(in: .v0_5).text + "\n# Our copy.\n"
+        let business = try Business(inACopy ? copy : nil, version: .v0_5)
+        try business.list("trusted_merchants", .merchant, ["m1"])
+        try business.list("blocked_countries", .country, ["DE"])
+        #expect(try business.tell("merchant_id=m1").decision == .approve)
+        let named = business.leader.registry.changesByRuleConversion.map { $0.split(separator: " ")[1] }
+        #expect(named == ["blocked_user", "blocked_merchant", "blocked_device", "blocked_country"])
+
+        try business.change(VersionChange(to: .v0_6))
+        #expect(try business.tell("merchant_id=m1").decision == .block && business.agrees)
+        #expect(business.follower.registry.program.text.hasPrefix(RuleProgram.standardText))
+    }
+
     @Test func theFinishConvertsEveryStoredVersion() throws {
         let business = try Business("version: 1\n" + Self.rules, version: .v0_5)
         try business.put("rules: []\ncounters: {c: {by: ip, within: 1h, capacity: 100}}")

@@ -9,8 +9,11 @@ extension RuleConversion {
         else { return [] }
         return stored.compiled.sorted { $0.position < $1.position }.compactMap { compiled in
             let rule = stored.rules[compiled.position]
-            let effects =
+            var effects =
                 stored.changesOfPrecedence(for: rule) + stored.changesOfValues(for: compiled, becoming: converted)
+            if converted.rules[compiled.position].priority != rule.priority {
+                effects.append("will block also where a rule with the priority \(rule.priority) approves")
+            }
             return effects.isEmpty ? nil : "rule \(rule.id) " + effects.joined(separator: ", and ")
         }
     }

@@ -8,6 +8,7 @@ import Yams
 /// |---|---|
 /// | `version: 1` | `version: 2` |
 /// | A counter's `capacity` | Removed |
+/// | A block by a list `blocked_…` with the priority 100, beside an approval with it, as in the standard rules | Priority 200 |
 /// | `500 * amounts.euro`, without a table of that name | `500 EUR` |
 /// | A counter of amounts without `in` | With `in: EUR` |
 /// | A counter of a product of two amounts | Of `amount`, with `in: EUR` |
@@ -31,6 +32,7 @@ package struct RuleConversion {
         guard let stored else { return }
         replaceImpliedEuroTable(in: stored)
         removeCapacities()
+        raiseBlockLists()
         if stored.language == .first { leaveFirstLanguage(of: stored) }
         // The rules must go on deciding. A stored text that names its language still compiles.
         if (try? RuleProgram(yaml: text)) == nil { text = stored.text(toStoreIn: .v0_6) }
@@ -38,8 +40,23 @@ package struct RuleConversion {
 
     private static func mayNeedChange(_ text: String) -> Bool {
         guard let document = try? RuleDocument(yaml: text, source: source) else { return false }
-        return document.language == .first || text.contains("amounts.euro")
+        return document.language == .first || text.contains("amounts.euro") || !blockListsBelowTrust(in: document).isEmpty
             || document.counters.contains { $0.entries["capacity"] != nil }
+    }
+
+    /// The positions of the rules.
+    private static func blockListsBelowTrust(in document: RuleDocument) -> [Int] {
+        let tied = document.rules.indices.filter { document.rules[$0].priority == RuleProgram.trustPriority }
+        guard tied.contains(where: { document.rules[$0].decision == .approve }) else { return [] }
+        return tied.filter {
+            document.rules[$0].decision == .block && document.rules[$0].when.text.contains("in list blocked_")
+        }
+    }
+
+    private mutating func raiseBlockLists() {
+        for index in document.map(Self.blockListsBelowTrust) ?? [] {
+            set("priority", to: "\(RuleProgram.blockListPriority)", inRule: index)
+        }
     }
 
     private mutating func edit(_ change: (YAMLText) -> String?) {

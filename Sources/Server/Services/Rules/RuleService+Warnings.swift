@@ -50,7 +50,7 @@ extension RuleService {
     }
 
     static func text(version: UInt64, _ registry: DetectionRegistry) -> String? {
-        guard version > 0 else { return RuleProgram.standardText }
+        guard version > 0 else { return RuleProgram.standard(in: registry.version).text }
         return registry.rules.last { $0.number == version }?.text
     }
 

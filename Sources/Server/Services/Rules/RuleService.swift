@@ -59,7 +59,7 @@ public struct RuleService: LedgerService {
         let (registry, changes) = try await coordinator.registry.current(consistency)
         let shipped = RuleVersion(
             version: 0, active: registry.activeRules == 0, author: "redoubt", comment: "the set that the program ships",
-            createdAt: nil, logIndex: nil, restores: nil, rules: RuleProgram.standardText)
+            createdAt: nil, logIndex: nil, restores: nil, rules: RuleProgram.standard(in: registry.version).text)
         return registry.rules.reversed().map { version in
             RuleVersion(
                 version: version.number, active: version.number == registry.activeRules, author: version.mark.author,

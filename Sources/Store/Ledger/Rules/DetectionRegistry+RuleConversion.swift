@@ -5,8 +5,7 @@ import Detection
 extension DetectionRegistry {
     /// A sentence for each active rule that will decide differently after that entry.
     public var changesByRuleConversion: [String] {
-        guard version < .v0_6, let text = activeRulesText else { return [] }
-        return RuleConversion(text).changes
+        version < .v0_6 ? RuleConversion(activeRulesText ?? program.text).changes : []
     }
 
     /// Each text keeps its number, so a roll back gets a converted one too. PostgreSQL's table of changes keeps the originals.

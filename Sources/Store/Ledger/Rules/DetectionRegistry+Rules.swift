@@ -2,7 +2,7 @@ public import Detection
 
 extension DetectionRegistry {
     /// The active rules; the standard ones if this program can't compile them.
-    public var program: RuleProgram { (try? compiled?.get()) ?? .standard }
+    public var program: RuleProgram { (try? compiled?.get()) ?? .standard(in: version) }
 
     /// How the texts of `rules` are read.
     public var ruleSource: RuleSource { .stored(in: version) }
