@@ -1,3 +1,5 @@
+package import Security
+
 /// The mailbox behind an e-mail address.
 ///
 /// Nearly all providers deliver ann+shop@ to ann@, and a few ignore dots too. So one person can open any number of accounts
@@ -12,6 +14,11 @@ package enum Mailbox {
     package static func name(of address: String) -> String {
         let text = ArraySlice(address.lowercased().utf8)
         return String(decoding: spelling(of: text) ?? text, as: UTF8.self)
+    }
+
+    /// The keyed hash of the plain spelling. Nil if the address has that spelling already, or is no address.
+    package static func key(ofOtherSpelling address: String, _ hash: SipHash) -> UInt64? {
+        spelling(of: ArraySlice(address.utf8).lowercased).map(hash.key)
     }
 
     /// The plain spelling of an address in small letters. Nil if it has that already, or is no address.

@@ -151,7 +151,9 @@ package struct Blocks: Sendable, Equatable {
             return group.keys.contains(event.merchantKey) || group.keys.contains(event.merchantNameKey)
         case .field:
             guard let texts = event.texts, let value = texts[field: group.field] else { return false }
-            return group.keys.contains(texts.hash.key(of: value.lowercased))
+            let text = value.lowercased
+            if group.keys.contains(texts.hash.key(of: text)) { return true }
+            return Mailbox.spelling(of: text).map { group.keys.contains(texts.hash.key(of: $0)) } ?? false
         }
     }
 }

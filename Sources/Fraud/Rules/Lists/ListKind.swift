@@ -90,6 +90,10 @@ extension ValueLists {
         case .domain, .email:
             let list = lists[place]
             if list.hasAddress(text, hash) { return true }
+            // The stored cells of a counter have counted by the exact spelling.
+            if list.kind == .email, !reference.isOfCounter, list.hasAddress(Mailbox.spelling(of: text), hash) {
+                return true
+            }
             guard DomainSpelling.isInternational(text) else { return false }
             if list.hasAddress(DomainSpelling.unicode(text), hash) { return true }
             // Encoding depends on the library's Unicode tables, which may differ between nodes.

@@ -52,16 +52,21 @@ extension ListService {
     private func entries(
         of list: DetectionRegistry.ValueList, _ kind: BlockKind, _ query: BlockQuery
     ) -> [DetectionRegistry.ValueList.Value] {
-        let key: UInt64?
         switch query {
-        case .one(let id): key = id.kind == kind ? id.key : nil
+        case .one(let id): return id.kind == kind ? list.entries(of: [id.key]) : []
         case .matching(let wanted, let value):
             guard wanted == nil || wanted == kind else { return [] }
             guard let value else { return list.page(offset: 0, limit: list.count) }
-            key = kind.key(of: value.inNormalForm, blindIndex)
+            // All blocks that stop the value, so that lifting them lets it through.
+            let keys = [kind.key(of: value.inNormalForm, blindIndex), mailboxKey(of: value.inNormalForm, kind)]
+            return list.entries(of: Array(Set(keys.compactMap(\.self).flatMap(list.keys(ofEntriesWith:)))))
         }
-        guard let key, let entry = list[key] else { return [] }
-        return [entry]
+    }
+
+    /// A block of an e-mail address with a `+tag` covers its whole mailbox.
+    private func mailboxKey(of text: String, _ kind: BlockKind) -> UInt64? {
+        guard case .field = kind else { return nil }
+        return Mailbox.key(ofOtherSpelling: text, blindIndex.field)
     }
 
     /// Throws for an own field that nothing knows: a block with a misspelled name would stop nothing.
@@ -100,7 +105,9 @@ extension ListService {
             throw invalid("must be one IP address; for a range, block a network or use a list of the kind ip")
         }
         try refusePlaceholder(text, kind)
-        let keys = kind == .merchant ? [key, blindIndex.merchant(name: text)] : [key]
+        var keys = [key]
+        if kind == .merchant { keys.append(blindIndex.merchant(name: text)) }
+        if let mailbox = mailboxKey(of: text, kind) { keys.append(mailbox) }
         return ListedValue(key: key, keys: keys, sealed: seal(text, key))
     }
 }

@@ -98,7 +98,8 @@ public struct ListService: LedgerService {
     }
 
     private func value(_ text: String, _ kind: ListKind) -> ListedValue {
-        let keys = keys(text, kind)
+        var keys = keys(text, kind)
+        if kind == .email, let mailbox = Mailbox.key(ofOtherSpelling: text, blindIndex.field) { keys.append(mailbox) }
         return ListedValue(key: keys[0], keys: keys, sealed: seal(text, keys[0]))
     }
 

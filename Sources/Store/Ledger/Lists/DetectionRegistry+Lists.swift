@@ -71,14 +71,14 @@ extension DetectionRegistry {
         let removed = keys.compactMap { list.values.remove($0)?.value }
         guard !removed.isEmpty else { return nil }
         list.mark = mark
+        // Two entries may share a number, which must stay as long as one of them does.
+        let unused = removed.flatMap(\.keys).filter { !list.values.hasNumber($0) }
         if let kind = BlockKind(list: name) {
-            valueLists.blocks.change(kind, removing: removed.flatMap(\.keys))
+            valueLists.blocks.change(kind, removing: unused)
             lists[name] = list.values.isEmpty ? nil : list
         } else if name == Allowances.list {
             setAllowances(list, updating: removed.flatMap(\.keys))
         } else {
-            // Two entries may share a number, which must stay as long as one of them does.
-            let unused = removed.flatMap(\.keys).filter { !list.values.hasNumber($0) }
             try updateValueLists { lists throws(ListError) in try lists.apply(.remove(keys: unused, from: name)) }
             lists[name] = list
         }
