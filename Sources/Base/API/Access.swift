@@ -31,6 +31,9 @@ public struct ApprovalRequest: Codable, Equatable, Sendable {
     public var expiresAt: String?
     /// Why a pending request can't be approved any more.
     public var stale: String?
+    /// What a pending change would do to the latest payments, or why that is not known.
+    public var trial: ChangeTrial?
+    public var trialFailure: String?
     public var closedBy, closedAt, reason: String?
     /// Of what was changed.
     public var version: UInt64?

@@ -36,6 +36,7 @@ public enum ConflictCode: String, CaseIterable, Sendable {
     case backtestUnderWay = "backtest-under-way"
     case suggestionsUnderWay = "suggestions-under-way"
     case undoUnderWay = "undo-under-way"
+    case confirmationNeeded = "confirmation-needed"
     /// Its status is 412.
     case preconditionFailed = "precondition-failed"
 
@@ -115,6 +116,11 @@ public enum ConflictCode: String, CaseIterable, Sendable {
         case .suggestionsUnderWay: ("A search for rules is under way", "wait for it to end, or cancel it, then repeat")
         case .backtestUnderWay: ("A backtest is under way", "wait for it to end, or cancel it, then repeat")
         case .undoUnderWay: ("An import is being undone", "wait until GET /imports shows no undo, then repeat")
+        case .confirmationNeeded:
+            (
+                "The change needs a confirmation",
+                "if it is meant, repeat the request with the header \(ChangeTrial.confirmationHeader): true"
+            )
         case .preconditionFailed:
             (
                 "It was changed meanwhile, or exists already",

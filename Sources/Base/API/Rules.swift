@@ -101,6 +101,8 @@ public struct ChangeReceipt: Codable, Equatable, Sendable {
     /// For rules, rates, models and lists. A list's entries count as its lines.
     public var warnings: [RuleWarning]?
     public var removedRules: [String]?
+    /// Nil if the change was confirmed, or could not alter a decision.
+    public var trial: ChangeTrial?
 
     public init(version: UInt64, changed: Bool, logIndex: UInt64, model: String? = nil) {
         self.version = version

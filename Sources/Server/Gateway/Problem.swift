@@ -72,6 +72,8 @@ struct Problem: Error {
     /// The id under which the node's log has more about an internal error.
     var requestID: String?
     var owners: CustomerOwners?
+    /// The reason why a change needs a confirmation.
+    var trial: ChangeTrial?
 
     init(
         _ kind: Kind, _ detail: String, faults: [InputFault] = [], retryAfterSeconds: Int? = nil,
@@ -108,6 +110,10 @@ struct Problem: Error {
             json.field("detail", detail)
             if let requestID { json.field("request_id", requestID) }
             owners?.write(into: &json)
+            if let trial, let document = try? JSONDocument.encode(trial) {
+                json.name("trial")
+                json.json(document)
+            }
             guard !faults.isEmpty else { return }
             json.name("errors")
             json.array(faults) { json, fault in

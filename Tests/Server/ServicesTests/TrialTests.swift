@@ -28,7 +28,7 @@ import Testing
     }
 
     private func trial(_ change: DetectionChange) async throws -> ChangeTrial {
-        try await node.coordinator.registry.trial(of: change)
+        try await node.coordinator.registry.trial(of: node.coordinator.registry.candidate(change))
     }
 
     /// One payment for each number, a second apart, with that many units.
@@ -50,7 +50,8 @@ import Testing
     }
 
     @Test func rulesAreCountedBesideTodaysAndNothingChanges() async throws {
-        #expect(try await trial(rules("true")) == ChangeTrial())
+        let empty = try await trial(rules("true"))
+        #expect(empty.payments == 0 && empty.needsConfirmation == false)
         let version = try await change(rules("amount > 90 EUR", "review")).version
         try await pay(1..<101)
 

@@ -195,6 +195,8 @@ extension ApprovalRequest: CommandResult {
         for (name, value) in facts {
             if let value, !value.isEmpty { lines.append("\(name): \(value)") }
         }
+        lines += trial?.text.split(separator: "\n").map(String.init) ?? []
+        if let trialFailure { lines.append("The trial on the latest payments has failed: \(trialFailure)") }
         if let new = details?.rules, let old = details?.activeRules { lines += Self.differences(old, new) }
         lines += (details?.removed ?? []).map { "- \($0)" }
         lines += (details?.entries ?? []).map { "+ \($0)" }

@@ -183,8 +183,7 @@ package struct ListsPutCommand: AdministrationCommand {
             list.name, kind: kind, description: description, entries: try list.entries(kind: kind),
             reason: details.reason,
             until: details.until)
-        try await trial.confirm(request, at: cluster)
-        return ChangeResult(list: list.name, change: try await cluster.send(request), until: details.until)
+        return ChangeResult(list: list.name, change: try await trial.send(request, to: cluster), until: details.until)
     }
 }
 
@@ -209,8 +208,7 @@ package struct ListsAddCommand: AdministrationCommand {
         let request = try AdministrationRequest.addToList(
             list.name, entries: try await list.changedEntries(in: cluster), reason: details.reason, until: details.until
         )
-        try await trial.confirm(request, at: cluster)
-        return ChangeResult(list: list.name, change: try await cluster.send(request), until: details.until)
+        return ChangeResult(list: list.name, change: try await trial.send(request, to: cluster), until: details.until)
     }
 }
 
@@ -225,8 +223,7 @@ struct ListsRemoveCommand: AdministrationCommand {
     func answer(from cluster: ClusterClient) async throws -> ChangeResult {
         let request = try AdministrationRequest.removeFromList(
             list.name, entries: try await list.changedEntries(in: cluster))
-        try await trial.confirm(request, at: cluster)
-        return ChangeResult(list: list.name, change: try await cluster.send(request))
+        return ChangeResult(list: list.name, change: try await trial.send(request, to: cluster))
     }
 }
 
@@ -243,8 +240,7 @@ struct ListsDeleteCommand: AdministrationCommand {
     var name: String
 
     func answer(from cluster: ClusterClient) async throws -> ChangeResult {
-        try await trial.confirm(.deleteList(name), at: cluster)
-        return ChangeResult(list: name, change: try await cluster.send(.deleteList(name)))
+        ChangeResult(list: name, change: try await trial.send(.deleteList(name), to: cluster))
     }
 }
 

@@ -73,14 +73,25 @@ package struct ModelPushCommand: AdministrationCommand {
         let pushed: ChangeReceipt = try await cluster.send(.pushModel(artifact), patienceSeconds: 30)
         guard let id = pushed.model else { return ChangeResult(model: .push, pushed) }
         if activate {
-            try await trial.confirm(.activateModel(id), at: cluster)
-            return ChangeResult(model: .activate, try await cluster.send(.activateModel(id), patienceSeconds: 30))
+            return ChangeResult(
+                model: .activate, try await trial.send(.activateModel(id), to: cluster, patienceSeconds: 30))
         }
-        if !trial.yes { _ = try await cluster.reportTrial(of: .activateModel(id)) }
+        if !trial.yes { await printTrial(ofModel: id, at: cluster) }
         guard shadow else { return ChangeResult(model: .push, pushed) }
         var shadowed: ChangeReceipt = try await cluster.send(.shadowModel(id), patienceSeconds: 30)
         shadowed.warnings = pushed.warnings
         return ChangeResult(model: .shadow, shadowed)
+    }
+
+    /// The model is stored whatever becomes of its trial.
+    private func printTrial(ofModel id: String, at cluster: ClusterClient) async {
+        do {
+            let request = AdministrationRequest.activateModel(id).asTrial
+            let trial: ChangeTrial = try await cluster.send(request, patienceSeconds: 2)
+            for sentence in trial.sentences { StandardError.line(sentence) }
+        } catch {
+            StandardError.line("The model could not be tried on the latest payments: \(error)")
+        }
     }
 }
 
@@ -98,8 +109,7 @@ package struct ModelActivateCommand: AdministrationCommand {
 
     package func answer(from cluster: ClusterClient) async throws -> ChangeResult {
         let id = try await cluster.modelID(model.id)
-        try await trial.confirm(.activateModel(id), at: cluster)
-        return ChangeResult(model: .activate, try await cluster.send(.activateModel(id)))
+        return ChangeResult(model: .activate, try await trial.send(.activateModel(id), to: cluster))
     }
 }
 
@@ -148,8 +158,7 @@ struct ModelRollbackCommand: AdministrationCommand {
                     : "No model was active before the present one. `redoubt model activate` activates another one, and "
                         + "`redoubt model rollback --rules-alone` lets the rules decide alone.")
         }
-        try await trial.confirm(.rollBackModel, at: cluster)
-        return ChangeResult(model: .rollback, try await cluster.sendOnce(.rollBackModel))
+        return ChangeResult(model: .rollback, try await trial.send(.rollBackModel, to: cluster, isRepeatable: false))
     }
 }
 

@@ -1,6 +1,5 @@
 package import API
 import ArgumentParser
-import Glibc
 
 struct RetentionCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -42,7 +41,7 @@ struct RetentionSetCommand: AsyncParsableCommand {
     @Flag(name: .long, help: "Count what it would delete now, and change nothing.")
     var dryRun = false
 
-    @Flag(name: .long, help: "In a terminal: set the policy although it deletes something at once.")
+    @Flag(name: .long, help: "Set the policy although it deletes something at once.")
     var yes = false
 
     @OptionGroup var administration: AdministrationOptions
@@ -60,16 +59,7 @@ struct RetentionSetCommand: AsyncParsableCommand {
     func run() async throws {
         if dryRun { return try await administration.run(count) }
         try await administration.run { cluster in
-            // A script can't be asked.
-            if !yes, Terminal.isInteractive {
-                let counts = try await count(cluster)
-                guard counts.payments + counts.deadLetters == 0 else {
-                    StandardError.line(
-                        "\(counts.text)\nNothing was changed. To delete them, repeat the command with --yes.")
-                    throw ExitCode(1)
-                }
-            }
-            return try await cluster.send(try .setRetention(policy)) as SettingReceipt
+            try await cluster.send(try AdministrationRequest.setRetention(policy).confirmed(if: yes)) as SettingReceipt
         }
     }
 

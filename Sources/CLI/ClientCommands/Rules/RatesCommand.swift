@@ -17,8 +17,7 @@ struct RatesCommand: AsyncParsableCommand {
         try edit(&table.overrides)
         var request = try AdministrationRequest("PUT", "/rates", ["overrides": table.overrides])
         request.fields["if-match"] = "\"\(table.version)\""
-        try await trial.confirm(request, at: cluster)
-        let receipt: ChangeReceipt = try await cluster.send(request)
+        let receipt = try await trial.send(request, to: cluster)
         return ChangeResult(
             receipt,
             "The rates are in effect. Counters that convert are filled again." + receipt.warningLines)

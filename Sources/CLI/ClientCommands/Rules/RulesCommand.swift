@@ -73,8 +73,7 @@ package struct RulesPutCommand: AdministrationCommand {
     package func answer(from cluster: ClusterClient) async throws -> ChangeResult {
         let request = AdministrationRequest.putRules(
             try RulesCommand.yaml(file), comment: comment, expecting: expecting)
-        try await trial.confirm(request, at: cluster)
-        return ChangeResult(rules: try await cluster.send(request))
+        return ChangeResult(rules: try await trial.send(request, to: cluster))
     }
 }
 
@@ -123,8 +122,7 @@ package struct RulesRollbackCommand: AdministrationCommand {
 
     package func answer(from cluster: ClusterClient) async throws -> ChangeResult {
         let request = try AdministrationRequest.rollBackRules(to: to)
-        try await trial.confirm(request, at: cluster)
-        return ChangeResult(rules: try await cluster.sendOnce(request))
+        return ChangeResult(rules: try await trial.send(request, to: cluster, isRepeatable: false))
     }
 }
 

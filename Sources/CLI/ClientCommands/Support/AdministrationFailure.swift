@@ -57,6 +57,8 @@ package enum AdministrationFailure: Error, Sendable, Equatable, CustomStringConv
     package var description: String {
         switch self {
         case .refused(_, _, "invalid-rules", let text): text
+        case .refused(_, _, ConflictCode.confirmationNeeded.rawValue, let text):
+            text.replacing(ConflictCode.confirmationNeeded.advice, with: "if it is meant, repeat the command with --yes.")
         case .refused(let node, let status, "unavailable", let text) where text.contains("Kafka"):
             "\(node) refused: \(text) (\(status) unavailable)\nRun this again when the brokers are back."
         case .refused(let node, let status, let code, let text):

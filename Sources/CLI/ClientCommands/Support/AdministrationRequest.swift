@@ -20,6 +20,13 @@ package struct AdministrationRequest: Sendable, Equatable {
         return trial
     }
 
+    /// The same change, which the node makes however drastic it is.
+    func confirmed(if isConfirmed: Bool) -> Self {
+        var confirmed = self
+        if isConfirmed { confirmed.fields[ChangeTrial.confirmationHeader.lowercased()] = "true" }
+        return confirmed
+    }
+
     static func json(_ value: some Encodable) throws -> String {
         String(decoding: try JSONDocument.encode(value), as: UTF8.self)
     }

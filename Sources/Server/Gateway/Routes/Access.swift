@@ -43,11 +43,12 @@ extension Responder {
     }
 
     func approval(_ request: Request) async throws -> Reply {
-        let found = try await services.access.approval(
+        var found = try await services.access.approval(
             try request.approvalID(), consistency: try request.query.consistency())
         if let details = found.details {
             request.notes?.name(entries: (details.entries ?? []) + (details.removed ?? []), of: details.kind)
         }
+        await addTrial(to: &found)
         return try .json(found)
     }
 

@@ -31,6 +31,11 @@ extension Responder {
     func setRetention(_ policy: RetentionPolicy?, _ request: Request) async throws -> Reply {
         try request.checkPreconditionWithoutTag()
         note(policy.map { "delete payments after \($0.days) days" } ?? "keep payments for ever", request)
+        if let policy, request.author.first == nil, try !request.isConfirmed(),
+            let deletion = try await services.privacy.immediateDeletion(by: policy)
+        {
+            throw Problem(unconfirmed: [deletion])
+        }
         return try .json(try await services.privacy.setRetention(policy, author: request.author))
     }
 

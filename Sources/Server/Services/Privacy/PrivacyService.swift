@@ -71,6 +71,20 @@ public struct PrivacyService: LedgerService {
         return receipt
     }
 
+    /// Says in a sentence what a stricter policy would delete at once. Nil if it deletes nothing that the present one keeps.
+    public func immediateDeletion(by policy: RetentionPolicy) async throws(BackendError) -> String? {
+        if let present = try await coordinator.control().privacy.retention, policy.days >= present.days,
+            policy.fraudDays >= present.fraudDays, policy.legitimateDays >= present.legitimateDays
+        {
+            return nil
+        }
+        let counts = try await countExpired(by: policy, after: nil)
+        let isComplete = counts.nextCursor == nil
+        guard counts.payments + counts.deadLetters > 0 || !isComplete else { return nil }
+        return "The policy would delete \(isComplete ? "" : "at least ")\(counts.payments) payments and "
+            + "\(counts.deadLetters) dead letters at once, and that can't be undone."
+    }
+
     /// Counts for about a second, and changes nothing.
     public func countExpired(
         by policy: RetentionPolicy, after cursor: TransactionCursor?

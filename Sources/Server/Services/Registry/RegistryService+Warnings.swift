@@ -9,23 +9,43 @@ extension RegistryService {
     /// No business has so much fraud, so a model that expects it has learnt something else.
     private static let implausibleFraudShare = 0.15
 
-    /// - Parameter accepted: rates that need no warning any more.
-    func warnings(
-        about change: DetectionChange, in registry: DetectionRegistry, except accepted: ExchangeRates = .builtIn
-    ) -> [RuleWarning] {
-        let doubts: [String?]
+    /// What the receipt of a change warns of.
+    func warnings(about change: DetectionChange, in registry: DetectionRegistry) -> [RuleWarning] {
         switch change {
-        case .putList(_, let kind, _, let entries, _, _): return coordinator.lists.warnings(about: entries, kind)
-        case .addToList(let name, let entries, _, _):
-            return registry.kind(ofList: name).map { coordinator.lists.warnings(about: entries, $0) } ?? []
-        case .putRates(let rates):
-            doubts = rates.unitsPerEuro.filter { accepted.unitsPerEuro($0.key) != $0.value }
-                .sorted { $0.key.rawValue < $1.key.rawValue }.map { Self.doubt(aboutRate: $0.value, of: $0.key) }
-        case .pushModel(let artifact): doubts = [Self.doubt(aboutModel: artifact)]
-        case .activateModel(let id): doubts = [registry.model(id).flatMap { Self.doubt(aboutModel: $0.artifact) }]
-        default: doubts = []
+        case .putRates(let rates): Self.doubts(aboutRates: rates, except: .builtIn)
+        case .pushModel(let artifact): Self.doubts(aboutModel: artifact)
+        case .activateModel(let id): Self.doubts(about: .activateModel(id), in: registry)
+        default: entryWarnings(about: change, in: registry)
         }
-        return doubts.compactMap { $0 }.map { RuleWarning(line: 1, column: nil, detail: $0) }
+    }
+
+    /// Published lists have such entries, so they need no confirmation.
+    func entryWarnings(about change: DetectionChange, in registry: DetectionRegistry) -> [RuleWarning] {
+        switch change {
+        case .putList(_, let kind, _, let entries, _, _): coordinator.lists.warnings(about: entries, kind)
+        case .addToList(let name, let entries, _, _):
+            registry.kind(ofList: name).map { coordinator.lists.warnings(about: entries, $0) } ?? []
+        default: []
+        }
+    }
+
+    /// The implausible values that the change brings into this registry.
+    static func doubts(about change: RegistryChange, in registry: DetectionRegistry) -> [RuleWarning] {
+        switch change {
+        case .putRates(let rates): doubts(aboutRates: rates, except: registry.rates)
+        case .activateModel(let id?): registry.model(id).map { doubts(aboutModel: $0.artifact) } ?? []
+        default: []
+        }
+    }
+
+    private static func doubts(aboutRates rates: OwnRates, except accepted: ExchangeRates) -> [RuleWarning] {
+        rates.unitsPerEuro.filter { accepted.unitsPerEuro($0.key) != $0.value }
+            .sorted { $0.key.rawValue < $1.key.rawValue }.compactMap { doubt(aboutRate: $0.value, of: $0.key) }
+            .map { RuleWarning(line: 1, column: nil, detail: $0) }
+    }
+
+    private static func doubts(aboutModel artifact: [UInt8]) -> [RuleWarning] {
+        doubt(aboutModel: artifact).map { [RuleWarning(line: 1, column: nil, detail: $0)] } ?? []
     }
 
     private static func doubt(aboutRate units: Double, of currency: CurrencyTag) -> String? {

@@ -13,6 +13,11 @@ extension DetectionRegistry {
         lists[name]?.kind ?? (version.createsDeclaredLists ? program.lists[name] : nil)
     }
 
+    /// Whether the rules declare the list, or a model in use reads it.
+    package func reads(list name: String) -> Bool {
+        program.lists[name] != nil || modelInputs.model(reading: name) != nil
+    }
+
     mutating func putList(
         _ name: String, _ kind: ListKind, _ description: String, _ values: [ListedValue], _ details: ListEntryDetails,
         _ mark: ChangeMark

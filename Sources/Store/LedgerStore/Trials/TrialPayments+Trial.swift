@@ -15,6 +15,12 @@ extension TrialPayments {
     /// Fewer payments than this may be one fraudster's.
     private static let leastEvidence = 5
 
+    private struct Result {
+        let decision: Decision
+        /// A rule has approved the payment.
+        let isTrusted: Bool
+    }
+
     package func trial(
         of changed: DetectionRegistry, beside today: DetectionRegistry, sealer: Sealer
     ) throws -> ChangeTrial {
@@ -24,17 +30,22 @@ extension TrialPayments {
             bodies.arrival = payment.acceptedAtMicroseconds
             events.append(try bodies.event(payment.id, payment.userKey, payment.body, group: 0).with(payment.outcome))
         }
-        let before = decisions(about: events, by: today)
-        let after = decisions(about: events, by: changed)
+        let before = results(of: events, by: today)
+        let after = results(of: events, by: changed)
 
         var trial = ChangeTrial()
         trial.payments = after.count
-        trial.today = ChangeTrial.Decisions(before)
-        trial.withChange = ChangeTrial.Decisions(after)
-        trial.stricter = zip(before, after).count { old, new in new != old && (old == .approve || new == .block) }
+        trial.today = ChangeTrial.Decisions(before.map(\.decision))
+        trial.withChange = ChangeTrial.Decisions(after.map(\.decision))
+        trial.stricter = zip(before, after).count { old, new in
+            new.decision != old.decision && (old.decision == .approve || new.decision == .block)
+        }
         let stopsMany = trial.stricter >= Self.leastEvidence && trial.stricter * Self.drasticOneIn >= trial.payments
         let endsProtection = trial.today.stopped >= Self.leastEvidence && trial.withChange.stopped == 0
-        trial.drastic = stopsMany || endsProtection
+        // A small shop may have had no payment to stop, and would lose its protection all the same.
+        let newlyTrusted = zip(before, after).count { old, new in new.isTrusted && !old.isTrusted }
+        let trustsMost = newlyTrusted >= Self.leastEvidence && 2 * newlyTrusted > trial.payments
+        trial.drastic = stopsMany || endsProtection || trustsMost
         trial.notTried = try valuesWithoutHistory(in: changed.program, beside: today.program, events)
         return trial
     }
@@ -50,21 +61,25 @@ extension TrialPayments {
     }
 
     /// Profiles count the stored decisions, so that both sides meet the same customers.
-    private func decisions(about events: [PaymentEvent], by registry: DetectionRegistry) -> [Decision] {
+    private func results(of events: [PaymentEvent], by registry: DetectionRegistry) -> [Result] {
         var replay = HistoryReplay()
         replay.profiles.counters.adopt(registry, hasHistory: false)
         let judge = Judge(cacheCapacity: 1)
         judge.adopt(registry)
         var budgets = AlertBudgets()
         var time: Int64 = 0
-        var decisions: [Decision] = []
+        var results: [Result] = []
         for (index, payment) in all.enumerated() {
             let event = events[index]
             let encounter = replay.meet(event, outcomeFollows: true)
             if index >= all.count - Self.tried {
                 time = max(time, payment.acceptedAtMicroseconds)
                 judge.stage(encounter.sent, encounter.observation, history: encounter.history)
-                decisions.append(judge.judgeStaged(&budgets, registry.alertTerms(at: time))[0].assessment.decision)
+                let assessment = judge.judgeStaged(&budgets, registry.alertTerms(at: time))[0].assessment
+                let isTrusted = assessment.fired.rules(of: registry.program).contains {
+                    $0.mode == .live && $0.decision == .approve
+                }
+                results.append(Result(decision: assessment.decision, isTrusted: isTrusted))
             }
             replay.settle(encounter, as: payment.ruling)
             guard let verdict = payment.verdict else { continue }
@@ -73,7 +88,7 @@ extension TrialPayments {
                     payment: event, verdict: verdict, labelledAtMicroseconds: event.occurredAtMicroseconds,
                     ruling: payment.ruling))
         }
-        return decisions
+        return results
     }
 }
 

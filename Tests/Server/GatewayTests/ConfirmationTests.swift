@@ -1,0 +1,64 @@
+import Basics
+import Foundation
+import Testing
+
+@Suite struct `A change that nobody has confirmed` {
+    private static let json = "Content-Type: application/json"
+
+    /// Twenty customers in Germany have paid 42.50 EUR, 60 days ago.
+    private func withPayments(_ body: (TestGateway) async throws -> Void) async throws {
+        try await TestGateway.run(on: .own) { gateway in
+            let time = RFC3339.text(wallClockMicroseconds() - 60 * 86_400_000_000)
+            let lines = (1...20).map { TestGateway.document(["user_id": "\($0)", "occurred_at": "\"\(time)\""]) }
+            try #require(try await gateway.postBatch(lines.joined(separator: "\n")).status == 202)
+            try await body(gateway)
+        }
+    }
+
+    private static func rules(_ rule: String) -> String { #"{"rules":"rules: [{id: r, \#(rule)}]"}"# }
+
+    @Test func `is refused if it is drastic, and made once it is confirmed`() async throws {
+        try await withPayments { gateway in
+            let changes = [
+                ("/lists/blocked_countries", #"{"kind":"country","entries":["DE"]}"#, "stops 20 and blocks 20"),
+                ("/rules", Self.rules("when: amount < 0, decision: review"), "This is a drastic change"),
+                ("/rates", #"{"overrides":{"JPY":0.006}}"#, "upside down"),
+                ("/retention", #"{"days":40}"#, "would delete 20 payments"),
+            ]
+            for (path, body, words) in changes {
+                let before = try await gateway.request("GET", path).text
+                let refusal = try await gateway.administer("PUT", path, body)
+                #expect(refusal.status == 409 && refusal.text.contains("problem:confirmation-needed"), "\(path)")
+                #expect(refusal.text.contains(words) && refusal.text.contains("Redoubt-Confirm: true"))
+                #expect((try refusal.json()["trial"] != nil) == (path != "/retention"))
+                #expect(try await gateway.request("GET", path).text == before)
+                let made = try await gateway.request(
+                    "PUT", path, headers: [Self.json, "Redoubt-Confirm: true"], body: Array(body.utf8))
+                #expect(try made.json()["changed"] as? Bool == true)
+            }
+        }
+    }
+
+    @Test func `is made if it is harmless, and not if it trusts everybody`() async throws {
+        try await withPayments { gateway in
+            let harmless = try await gateway.send("PUT", "/rules", Self.rules("when: amount > 50 EUR, decision: block"))
+            #expect(try harmless.object("trial")["payments"] as? Int == 20)
+            try await gateway.send("PUT", "/retention", #"{"days":400}"#)
+            let trusting = Self.rules("when: amount > 0, decision: approve")
+            #expect(try await gateway.administer("PUT", "/rules", trusting).status == 409)
+        }
+    }
+
+    @Test func `asks nobody for an approval, and the approver of a confirmed one sees its trial`() async throws {
+        try await withPayments { gateway in
+            try await gateway.send("PUT", "/approvals/setting", #"{"required":true}"#)
+            let body = Self.rules("when: amount > 0, decision: block")
+            #expect(try await gateway.administer("PUT", "/rules", body).status == 409)
+            let asked = try await gateway.request(
+                "PUT", "/rules", headers: [Self.json, "Redoubt-Confirm: true"], body: Array(body.utf8))
+            #expect(asked.status == 202)
+            let trial = try await gateway.get("/approvals/1").object("trial")
+            #expect(try trial["drastic"] as? Bool == true && trial.object("with_change")["blocked"] as? Int == 20)
+        }
+    }
+}
