@@ -49,6 +49,23 @@ import Testing
         }
     }
 
+    @Test func `does not undo what a colleague has added since the text was read`() async throws {
+        try await TestGateway.run(on: .own) { gateway in
+            func put(_ text: String) async throws -> TestResponse {
+                try await gateway.request(
+                    "PUT", "/rules", headers: ["Content-Type: application/yaml"], body: Array(text.utf8))
+            }
+            let read = try await gateway.request("GET", "/rules", headers: ["Accept: application/yaml"]).text
+            #expect(try await put(read).json()["changed"] as? Bool == false)
+            let theirs = read + "\n  - {id: theirs, when: country == KP, decision: block}"
+            let mine = "\n  - {id: mine, when: hour == 3, points: 0.1}"
+            #expect(try await put(theirs).status == 200)
+            let refusal = try await put(read + mine)
+            #expect(refusal.status == 412 && refusal.text.contains("changed in rule theirs"))
+            #expect(try await put(theirs + mine).json()["version"] as? Int == 2)
+        }
+    }
+
     @Test func `asks nobody for an approval, and the approver of a confirmed one sees its trial`() async throws {
         try await withPayments { gateway in
             try await gateway.send("PUT", "/approvals/setting", #"{"required":true}"#)

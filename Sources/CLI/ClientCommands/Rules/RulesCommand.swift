@@ -1,6 +1,7 @@
 package import API
 package import ArgumentParser
 import Basics
+import Detection
 
 struct RulesCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -24,7 +25,8 @@ struct RulesGetCommand: AdministrationCommand {
         commandName: "get",
         abstract: "Print the rules.",
         discussion: """
-            Prints the YAML alone, so that it can go into a file. Warnings go to standard error.
+            Prints the YAML alone, so that it can go into a file. Warnings go to standard error. The first line of the \
+            active rules names their version, so that putting the file back undoes no later change.
 
               redoubt rules get > rules.yaml
             """)
@@ -151,7 +153,7 @@ extension ChangeResult {
 extension RuleVersion: CommandResult {
     /// The YAML alone. Printing adds the last line break again, so that a saved file is the same text.
     package var text: String {
-        let scalars = (rules ?? "").unicodeScalars
+        let scalars = RuleCopy(of: rules ?? "", version: active ? version : nil).written.unicodeScalars
         return String(scalars.last == "\n" ? scalars.dropLast() : scalars[...])
     }
 }

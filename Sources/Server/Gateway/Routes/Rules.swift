@@ -41,7 +41,8 @@ extension Responder {
         let number = try request.query.value("version", "must be a version's number") { QueryParameters.digits($0) }
         let version = try await services.rules.rules(version: number, consistency: try request.query.consistency())
         if let accepted = request.list(.accept), accepted.contains("yaml"), !accepted.contains("json") {
-            let text = Reply(.ok, Array((version.rules ?? "").utf8), contentType: "application/yaml")
+            let copy = RuleCopy(of: version.rules ?? "", version: version.active ? version.version : nil)
+            let text = Reply(.ok, Array(copy.written.utf8), contentType: "application/yaml")
             return request.reply(text, of: version.version)
         }
         // The hits change without the version.
@@ -55,7 +56,9 @@ extension Responder {
         guard comment.hasAtMost(characters: 512) else {
             throw Problem.invalid("comment", "must have at most 512 characters")
         }
-        let text = try body.requiredText()
+        let copy = RuleCopy(written: try body.requiredText())
+        // Errors name the lines of the text as it was sent.
+        if copy.version != nil { _ = try RuleService.program(try body.requiredText()) }
         var precondition = try request.precondition(takesWeakTags: true)
         var expecting: UInt64?
         switch (precondition?.match, precondition?.noneMatch) {
@@ -65,8 +68,11 @@ extension Responder {
         case (.these(let versions)?, nil) where versions.count == 1: (expecting, precondition) = (versions[0], nil)
         default: break
         }
+        if expecting == nil, precondition == nil, request.author.first == nil {
+            expecting = try await services.rules.versionToReplace(with: copy, by: request.subject)
+        }
         return try await changeRules(
-            .putRules(text, comment: comment, expecting: expecting), if: precondition, request)
+            .putRules(copy.text, comment: comment, expecting: expecting), if: precondition, request)
     }
 
     func rollBackRules(_ request: Request) async throws -> Reply {
