@@ -17,7 +17,8 @@ import Testing
         (#"prefix(fields.bin, 4) == "411111""#, "longer"), (#"fields.bin starts_with "4111*""#, "ordinary character"),
         (#"fields.bin matches_regex "/^4/""#, "slashes"), ("domain(fields.email) in list known_ones", "kind domain"),
         ("hour > 22 and hour < 5", "contradict"), ("hour > 4 and 5 > hour", "contradict"), ("hour == 24", "0 to 23"),
-        ("country == DE and amount > 5 and country in [FR, IT]", "contradict"), ("model.probability > 80", "0 to 1"),
+        ("country == DE and amount > 5 EUR and country in [FR, IT]", "contradict"),
+        ("model.probability > 80", "0 to 1"),
         ("amount > 500 EUR and amount < 100 EUR", "contradict"), ("amount < 0 or is_night", "a part"),
         ("fields.prepaid and not fields.prepaid", "contradict"), ("not known(country) and country != DE", "contradict"),
         (#"location == "a" and location == "b""#, "contradict"), ("merchant_fraud_share_7d > 25", "0 to 1"),
@@ -29,8 +30,8 @@ import Testing
     }
 
     @Test(arguments: [
-        "hour > 22 or hour < 5", "amount > 4 and amount < 5", "amount > 500 SEK and amount < 100 EUR", "false",
-        "amount > 500 and amount < 100 EUR", #"merchant_name starts_with "SQ *""#,
+        "hour > 22 or hour < 5", "amount > 4 EUR and amount < 5 EUR", "amount > 500 SEK and amount < 100 EUR", "false",
+        "currency == SEK and amount > 500 and amount < 100 EUR", #"merchant_name starts_with "SQ *""#,
         #"fields.email matches "ada.*@*.ru""#,
         #"location == "a" and location == "A""#, #"hour > 22 and local_hour("Asia/Tokyo") < 9"#, "amount_z < -1",
         #"fields.bin == "411111******1111""#, #"fields.email ends_with "@bad.example""#,

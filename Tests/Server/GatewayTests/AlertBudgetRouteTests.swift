@@ -14,8 +14,8 @@ struct AlertBudgetRouteTests {
     func show() async throws {
         try await TestGateway.run(on: .own) { gateway in
             let rules =
-                "rules: [{id: a, when: amount == 1, decision: review}, {id: b, when: amount == 2, decision: block}, "
-                + "{id: c, when: amount == 3, points: 0.1}]"
+                "rules: [{id: a, when: amount == 1 EUR, decision: review}, {id: b, when: amount == 2 EUR, decision: block}, "
+                + "{id: c, when: amount == 3 EUR, points: 0.1}]"
             try await gateway.send("PUT", "/rules", #"{"rules":"\#(rules)"}"#)
             try await gateway.send("PUT", "/alerts/budget", #"{"alerts_per_thousand": 0}"#)
             for amount in ["1", "2", "2", "3", "3", "3", "5"] { try await gateway.pay(["amount": amount]) }

@@ -5,7 +5,7 @@ import Testing
 struct AllowanceRouteTests {
     private static let rules = """
         {version: 2, fields: {card: id}, counters: {frauds: {by: fields.card, where: label == fraud, within: 90d}}, rules: [\
-        {id: stolen, when: counters.frauds > 0, decision: block}, {id: large, when: amount > 900, decision: review}, \
+        {id: stolen, when: counters.frauds > 0, decision: block}, {id: large, when: amount > 900 EUR, decision: review}, \
         {id: embargo, when: country == BR, decision: block}]}
         """
 

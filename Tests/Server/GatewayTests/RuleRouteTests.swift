@@ -11,7 +11,7 @@ import Testing
 
 @Suite("Rules are read, changed and tried over HTTPS", .serialized)
 struct RuleRouteTests {
-    private static let rules = "rules: [{id: any, when: amount > 1, points: 0.1}]\n"
+    private static let rules = "rules: [{id: any, when: amount > 1 EUR, points: 0.1}]\n"
 
     private func put(
         _ gateway: TestGateway, _ body: String, type: String = "application/yaml", query: String = "",
@@ -53,7 +53,7 @@ struct RuleRouteTests {
         try await TestGateway.run(on: .untouched) { gateway in
             let response = try await gateway.request("GET", "/rules", headers: ["Accept: application/yaml"])
             #expect(response.headers["content-type"] == "application/yaml")
-            #expect(response.text == RuleProgram.standardText)
+            #expect(RuleCopy(written: response.text) == RuleCopy(of: RuleProgram.standardText, version: 0))
         }
     }
 
@@ -152,7 +152,9 @@ struct RuleRouteTests {
     @Test("A backtest takes rules of its own, a version, those that are active, or those that were in effect")
     func backtest() async throws {
         try await TestGateway.run(on: .own) { gateway in
-            func blocking(above amount: Int) -> String { "rules: [{id: a, when: amount > \(amount), decision: block}]" }
+            func blocking(above amount: Int) -> String {
+                "rules: [{id: a, when: amount > \(amount) EUR, decision: block}]"
+            }
             _ = try await put(gateway, blocking(above: 25))
             _ = try await put(gateway, blocking(above: 35))
             for amount in ["10", "20", "30", "40"] { try await gateway.pay(["amount": amount]) }

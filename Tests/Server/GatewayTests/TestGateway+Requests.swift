@@ -30,8 +30,8 @@ extension TestGateway {
     /// Payments above 100 EUR are reviewed from now on, and those above 1,000 EUR blocked.
     func alertOnLargePayments() async throws {
         let rules =
-            "rules: [{id: large, when: amount > 100, decision: review, points: 0.5}, "
-            + "{id: huge, when: amount > 1000, decision: block, points: 0.9}]"
+            "rules: [{id: large, when: amount > 100 EUR, decision: review, points: 0.5}, "
+            + "{id: huge, when: amount > 1000 EUR, decision: block, points: 0.9}]"
         try await send("PUT", "/rules", #"{"rules":"\#(rules)"}"#)
     }
 }

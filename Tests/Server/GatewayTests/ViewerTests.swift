@@ -16,7 +16,7 @@ struct ViewerTests {
     func masks() async throws {
         try await TestGateway.run(on: .own) { (gateway: TestGateway) async throws -> Void in
             let rules =
-                "rules: [{id: far_away, when: amount > 1, decision: review, points: 0.125, reason: Berlin is new}]"
+                "rules: [{id: far_away, when: amount > 1 EUR, decision: review, points: 0.125, reason: Berlin is new}]"
             try await gateway.send("PUT", "/rules", #"{"rules":"\#(rules)"}"#)
             let payment = TestGateway.document([
                 "user_id": #""customer-7""#, "device_id": #""phone-7""#, "ip": #""192.0.2.7""#,

@@ -18,8 +18,8 @@ final class ImportingShop: Sendable {
           spent: {by: user, sum: amount, in: EUR, within: 30d}
           frauds: {by: device, where: label == "fraud", within: 90d}
         rules:
-          - {id: huge, when: amount > 5000, decision: block}
-          - {id: large, when: amount > 500, decision: review}
+          - {id: huge, when: amount > 5000 EUR, decision: block}
+          - {id: large, when: amount > 500 EUR, decision: review}
           - {id: spender, when: counters.spent > 100000 or counters.frauds > 9, decision: review}
         """
 

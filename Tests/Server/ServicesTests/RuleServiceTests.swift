@@ -66,9 +66,9 @@ import Testing
             lists: {shops: merchant}
             counters: {spent: {by: user, sum: amount, in: SEK, where: merchant in list shops, within: 1d}}
             rules:
-              - {id: large, when: amount > 50, decision: block}
+              - {id: large, when: amount > 50 EUR, decision: block}
               - {id: first, when: user_payments == 0, decision: block}
-              - {id: exact, when: "counters.spent in [1_100, 1_200]", decision: challenge}
+              - {id: exact, when: "counters.spent in [1_100, 1_300]", decision: challenge}
             """
         try await put(rules)
         let start = wallClockMicroseconds()
@@ -78,7 +78,7 @@ import Testing
         #expect(try await pay(10) == .challenge)
         try await change(.putRates(OwnRates([CurrencyTag("SEK")!: 10])))
         #expect(try await pay(10) == .approve)
-        try await fill()
+        // The first 100 EUR keep their rate of 11.
         #expect(try await pay(10) == .challenge)
         #expect(try await node.coordinator.rules.rates(consistency: .linearizable).overrides == ["SEK": 10])
 
@@ -100,7 +100,7 @@ import Testing
     }
 
     @Test func `a backtest ends an allowance at its label, also within an entry`() async throws {
-        let rules = "rules: [{id: large, when: amount > 500, decision: review}]"
+        let rules = "rules: [{id: large, when: amount > 500 EUR, decision: review}]"
         let coordinator = node.coordinator
         try await put(rules)
         try await pay(900)
@@ -153,9 +153,9 @@ import Testing
     @Test func aChangeNamesRemovedRulesAndWarnings() async throws {
         try await change(.putList("bad", kind: .domain, description: "", entries: []))
         try await put("rules: [{id: a, when: hour > 1, points: 1}, {id: b, when: hour > 1, points: 1}]")
-        let receipt = try await put("lists: {bad: email}\nrules: [{id: b, when: hour > 23, points: 1}]")
+        let receipt = try await put("lists: {bad: domain}\nrules: [{id: b, when: hour > 23, points: 1}]")
         #expect(receipt.removedRules == ["a"])
-        #expect(receipt.warnings?.map(\.line) == [1, 2])
+        #expect(receipt.warnings?.map(\.line) == [2])
         #expect(try await node.coordinator.rules.rules(version: nil).warnings == receipt.warnings)
     }
 

@@ -18,9 +18,9 @@ extension RuleExpressionParser {
         if peek.kind == .word("not") {
             advance()
             guard accept(word: "in") else { throw unexpected("in") }
-            let operand = try membership(left)
+            _ = try membership(left)
             code.emit(RuleInstruction(.not))
-            return operand
+            return Operand(type: .boolean, offset: left.offset)
         }
         return left
     }
@@ -64,7 +64,7 @@ extension RuleExpressionParser {
         if case .sign(let next) = peek.kind, Self.comparisons[next] != nil {
             throw ExpressionError(peek.offset, "a comparison cannot go on: write a < b and b < c")
         }
-        return Operand(type: .boolean, offset: left.offset)
+        return Operand(type: .boolean, offset: left.offset, namesCurrency: left.type == .currency && operation == .equal)
     }
 
     /// Refuses a limit that a count or a time with a ceiling can't be held against.
@@ -133,7 +133,7 @@ extension RuleExpressionParser {
         } else {
             throw unexpected("list NAME or [value, …]")
         }
-        return Operand(type: .boolean, offset: subject.offset)
+        return Operand(type: .boolean, offset: subject.offset, namesCurrency: subject.type == .currency)
     }
 
     private mutating func lookUp(_ subject: Operand) throws(ExpressionError) {
@@ -192,6 +192,7 @@ extension RuleExpressionParser {
         } while accept(sign: ",")
         guard accept(sign: "]") else { throw unexpected("\",\" or \"]\"") }
         try checkCeiling(of: subject, .equal, values.max()!)
+        if subject.unit == .payment, values.contains(where: { $0 != 0 }) { bareNumbers.append(subject.offset) }
         code.emitAmong(values)
     }
 

@@ -43,6 +43,9 @@ extension RuleExpressionParser {
     @discardableResult
     mutating func align(_ left: Operand, _ right: Operand) throws(ExpressionError) -> MoneyUnit? {
         guard left.unit != right.unit else { return left.unit }
+        for (amount, number) in [(left, right), (right, left)] where amount.unit == .payment {
+            if number.bareNumber ?? 0 != 0 { bareNumbers.append(number.offset) }
+        }
         let namesCurrency = [left, right].contains { $0.type == .money && $0.unit?.currency != nil }
         let common: MoneyUnit
         switch (left.unit, right.unit) {
@@ -62,11 +65,39 @@ extension RuleExpressionParser {
         return common
     }
 
+    /// Refuses a new condition in which `500` would be 500 yen and 500 euros at once. Zero is the same in all currencies, and
+    /// `currency == GBP and amount > 400` says what it means. A stored condition goes on deciding, and gets a warning.
+    mutating func checkBareNumbers() throws(ExpressionError) {
+        guard let offset = bareNumbers.first else { return }
+        let error = ExpressionError(
+            offset,
+            "this number has no currency, so it would be as many yen as euros; "
+                + "write it with one, as in 500 EUR, or add a test such as: and currency == EUR")
+        if scope.checksCodes { throw error }
+        warnings.append(error)
+    }
+
+    static func bareNumber(_ left: Operand, _ operation: RuleInstruction.Operation, _ right: Operand) -> Double? {
+        guard let one = left.bareNumber, let other = right.bareNumber else { return nil }
+        return switch operation {
+        case .add: one + other
+        case .subtract: one - other
+        case .multiply: one * other
+        case .divide: one / other
+        default: one.truncatingRemainder(dividingBy: other)
+        }
+    }
+
     /// The unit of a product, a quotient or a remainder of the two values on top of the stack.
     mutating func unit(
         of left: Operand, _ operation: RuleInstruction.Operation, _ right: Operand
     ) throws(ExpressionError) -> MoneyUnit? {
-        if operation == .remainder { return try align(left, right) }
+        if operation == .remainder {
+            // A round amount is round in its own currency.
+            var divisor = right
+            divisor.bareNumber = nil
+            return try align(left, divisor)
+        }
         guard right.unit != nil else { return left.unit }
         guard operation == .divide else { return left.unit == nil ? right.unit : .unclear }
         try align(left, right)

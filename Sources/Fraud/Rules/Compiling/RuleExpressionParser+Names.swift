@@ -10,14 +10,14 @@ extension RuleExpressionParser {
             if token.written.last?.isLetter == false, let currency = try writtenCurrency() {
                 return Operand(type: .money, offset: token.offset, unit: .written(currency))
             }
-            return Operand(type: .number, offset: token.offset, isConstant: true)
+            return Operand(type: .number, offset: token.offset, isConstant: true, bareNumber: number)
         case .sign("("):
             advance()
             let operand = try nested { parser throws(ExpressionError) in try parser.disjunction() }
             try expect(sign: ")")
             return Operand(
                 type: operand.type, offset: token.offset, isConstant: operand.isConstant, ceiling: operand.ceiling,
-                unit: operand.unit)
+                unit: operand.unit, bareNumber: operand.bareNumber, namesCurrency: operand.namesCurrency)
         case .word("true"), .word("false"):
             advance()
             code.emitConstant(token.kind == .word("true") ? 1 : 0)

@@ -51,6 +51,10 @@ struct RuleExpressionParser {
         var ceiling: (value: Double, cause: CeilingCause)?
         /// Nil unless it is money.
         var unit: MoneyUnit?
+        /// Its value, if it is computed from numbers without a currency and nothing else.
+        var bareNumber: Double?
+        /// It is a condition that holds only for currencies which the text names.
+        var namesCurrency = false
     }
 
     enum CeilingCause {
@@ -67,6 +71,8 @@ struct RuleExpressionParser {
     /// Its value may give away that of an own field.
     var showsField = false
     var warnings: [ExpressionError] = []
+    /// The offsets of the bare numbers that meet an amount in any currency: see `checkBareNumbers`.
+    var bareNumbers: [Int] = []
 
     private let tokens: [RuleToken]
     private var position = 0
@@ -84,6 +90,7 @@ struct RuleExpressionParser {
         let operand = try disjunction()
         try expectEnd()
         try requireBoolean(operand, "a condition")
+        try checkBareNumbers()
     }
 
     /// Parses the whole text as a key or a value for a counter.
@@ -175,9 +182,12 @@ struct RuleExpressionParser {
     }
 
     private mutating func conjunction() throws(ExpressionError) -> Operand {
-        try chain(word: "and", jump: .jumpIfFalse, join: .and) { parser throws(ExpressionError) in
+        let earlierCount = bareNumbers.count
+        let all = try chain(word: "and", jump: .jumpIfFalse, join: .and) { parser throws(ExpressionError) in
             try parser.negation()
         }
+        if all.namesCurrency { bareNumbers.removeSubrange(earlierCount...) }
+        return all
     }
 
     private mutating func chain(
@@ -188,15 +198,17 @@ struct RuleExpressionParser {
         guard peek.kind == .word(word) else { return first }
         try requireBoolean(first, "the left side of \(word)")
         var jumps: [Int] = []
+        var namesCurrency = first.namesCurrency
         while accept(word: word) {
             jumps.append(code.end)
             code.emit(RuleInstruction(jump))
             let next = try part(&self)
             try requireBoolean(next, "the right side of \(word)")
             code.emit(RuleInstruction(join))
+            namesCurrency = join == .and ? namesCurrency || next.namesCurrency : namesCurrency && next.namesCurrency
         }
         for place in jumps { code.land(place) }
-        return Operand(type: .boolean, offset: first.offset)
+        return Operand(type: .boolean, offset: first.offset, namesCurrency: namesCurrency)
     }
 
     private mutating func negation() throws(ExpressionError) -> Operand {
@@ -231,7 +243,9 @@ struct RuleExpressionParser {
             let unit = try align(left, right)
             code.emit(RuleInstruction(operation))
             let isMoney = left.type == .money || right.type == .money
-            left = Operand(type: isMoney ? .money : .number, offset: left.offset, ceiling: ceiling, unit: unit)
+            left = Operand(
+                type: isMoney ? .money : .number, offset: left.offset, ceiling: ceiling, unit: unit,
+                bareNumber: Self.bareNumber(left, operation, right))
         }
         return left
     }
@@ -254,7 +268,8 @@ struct RuleExpressionParser {
                 operation == .divide
                 ? left.type == .money && right.type != .money : left.type == .money || right.type == .money
             left = Operand(
-                type: isMoney && unit != nil ? .money : .number, offset: left.offset, ceiling: ceiling, unit: unit)
+                type: isMoney && unit != nil ? .money : .number, offset: left.offset, ceiling: ceiling, unit: unit,
+                bareNumber: Self.bareNumber(left, operation, right))
         }
         return left
     }
@@ -287,7 +302,7 @@ struct RuleExpressionParser {
         if operand.isConstant {
             let value = code.takeConstant()
             code.emitConstant(-value)
-            return Operand(type: operand.type, offset: offset, isConstant: true)
+            return Operand(type: operand.type, offset: offset, isConstant: true, bareNumber: -value)
         }
         code.emit(RuleInstruction(.negate))
         return Operand(type: operand.type == .money ? .money : .number, offset: offset, unit: operand.unit)

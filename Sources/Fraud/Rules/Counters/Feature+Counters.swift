@@ -46,7 +46,7 @@ extension Feature {
     /// The most that a profile is sure to count, and a counter without that limit.
     package var ceiling: (value: Double, counter: String)? {
         switch self {
-        case .smallCount1h: (32, "{by: user, where: amount <= 1, within: 1h}")
+        case .smallCount1h: (32, "{by: user, where: amount <= 1 EUR, within: 1h}")
         case .retries, .declines1h, .declinedOrders24h: (32, "{by: user, where: outcome == declined, within: 1h}")
         case .failedLogins1h, .failedLogins24h:
             (32, "{by: user, where: kind == login and outcome == declined, within: \(window)}")
@@ -60,7 +60,7 @@ extension Feature {
         case .userOwnFrauds: (8, "{by: user, where: label == fraud, within: 90d}")
         case .userCards7d: (8, "{by: user, distinct: fields.card, within: 7d}")
         case .highCount1d, .highCount3d, .highCount7d, .highCount14d:
-            (255, "{by: user, where: amount > 500, within: \(window)}")
+            (255, "{by: user, where: amount > 500 EUR, within: \(window)}")
         case .runLength, .runUnexplained: (64, "{by: merchant, where: label == fraud, within: 28d}")
         case .merchantFrauds28d: (65_535, "{by: merchant, where: label == fraud, within: 28d}")
         default: nil

@@ -35,10 +35,10 @@ final class Workload: @unchecked Sendable {
     private static let rules = """
         rules:
           - id: large_amount
-            when: amount > 5_000
+            when: amount > 5_000 EUR
             points: 0.9
           - id: new_shop
-            when: merchant_is_new and amount > 50
+            when: merchant_is_new and amount > 50 EUR
             points: 0.6
 
         """
