@@ -89,7 +89,11 @@ public enum ConflictCode: String, CaseIterable, Sendable {
         case .modelInUse: ("The model is in use", "activate another model, or end its shadow, first")
         case .tooManyModels: ("The cluster keeps as many models as it may", "remove one that is not in use first")
         case .tooManyLists: ("There are as many lists or entries as there may be", "remove entries or lists first")
-        case .listKindDiffers: ("The list holds entries of another kind", "take another name, or delete the list first")
+        case .listKindDiffers:
+            (
+                "The list is for entries of another kind",
+                "use that kind or another name; to change the kind, delete the list and declare the new one in the rules"
+            )
         case .noEarlierModel: ("There is no earlier model", "activate one by its id")
         case .approvalClosed: ("The request is not pending", "ask for the change again if it is still wanted")
         case .approvalStale:

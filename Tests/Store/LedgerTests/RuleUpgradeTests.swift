@@ -50,6 +50,15 @@ import Testing
         #expect(business.follower.registry.program.text.hasPrefix(RuleProgram.standardText))
     }
 
+    @Test func aListAndItsDeclarationKeepOneKind() throws {
+        let business = try Business()
+        let addresses = RegistryChange.putList(name: "blocked_users", kind: .email, description: "", values: [])
+        #expect(try business.change(addresses) == .refused(.listKindDiffers(name: "blocked_users", kind: .user)))
+        try business.list("thieves", .email, ["eve@example.org"])
+        #expect(try business.put("lists: {thieves: user}\nrules: []").effect == .refused)
+        #expect(try business.put("lists: {thieves: email}\nrules: []").effect == .changed)
+    }
+
     @Test func theFinishConvertsEveryStoredVersion() throws {
         let business = try Business("version: 1\n" + Self.rules, version: .v0_5)
         try business.put("rules: []\ncounters: {c: {by: ip, within: 1h, capacity: 100}}")

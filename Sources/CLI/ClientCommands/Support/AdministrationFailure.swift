@@ -108,7 +108,7 @@ package enum AdministrationFailure: Error, Sendable, Equatable, CustomStringConv
         case "too-many-models": "`redoubt model list` shows them; `redoubt model remove` makes room."
         case "too-many-lists":
             "`redoubt lists` shows them; `redoubt lists delete` and `redoubt lists remove` make room."
-        case "list-kind-differs": "Delete the list first (`redoubt lists delete`), or take another name."
+        case "list-kind-differs": "`redoubt lists` and `redoubt rules get` show the kinds."
         case "approval-closed": "`redoubt approvals show` says what became of it."
         case "approval-stale": "`redoubt approvals reject` or `redoubt approvals withdraw` closes it."
         case "second-person-needed": "If nobody can be reached, see `redoubt approvals emergency --help`."

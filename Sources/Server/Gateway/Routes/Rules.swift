@@ -101,7 +101,7 @@ extension Responder {
             rules: program.rules.count, live: program.rules.count { $0.mode == .live },
             shadow: program.rules.count { $0.mode == .shadow }, fingerprint: program.fingerprint)
         answer.declared = try RuleWord.declared(in: program.text).map { Vocabulary.Word($0) }
-        let findings = await services.rules.findings(in: program)
+        let findings = try await services.rules.findings(in: program)
         answer.warnings = findings.warnings
         answer.removedRules = findings.removed
         answer.text = edited

@@ -34,6 +34,7 @@ extension RegistryService {
     }
 
     func candidate(_ change: RegistryChange, in today: DetectionRegistry) throws(RegistryRefusal) -> Candidate {
+        if let conflict = today.kindConflict(of: change) { throw conflict }
         var changed = today
         if case .refused(let refusal) = changed.apply(change, author: "", timeMicroseconds: coordinator.clock.now) {
             throw refusal

@@ -23,8 +23,9 @@ extension AccessChange: Change {
         }
         self = .close(request: id, action, note: note, making: made)
         // A leader with another version of the program may have accepted the request, so check the change again.
-        guard let made, let refusal = Judge.refusal(of: made.change, in: state.clusterVersion) else { return nil }
-        return .refused(.stale, "\(refusal)")
+        guard let change = made?.change else { return nil }
+        let refusal = Judge.refusal(of: change, in: state.clusterVersion) ?? state.registry.kindConflict(of: change)
+        return refusal.map { .refused(.stale, "\($0)") }
     }
 
     public func apply(to state: inout ControlState, _ entry: ChangeEntry) -> AccessOutcome {

@@ -18,6 +18,23 @@ extension DetectionRegistry {
         program.lists[name] != nil || modelInputs.model(reading: name) != nil
     }
 
+    /// Rules find nothing in a list of another kind than they declare, so the leader refuses a change that leads there. Stored
+    /// entries may have done so, and `apply` must accept those.
+    package func kindConflict(of change: RegistryChange) -> RegistryRefusal? {
+        func conflict(_ name: String, _ kind: ListKind?) -> RegistryRefusal? {
+            guard let kind, let declared = program.lists[name], declared != kind else { return nil }
+            return .listKindDiffers(name: name, kind: declared)
+        }
+        switch change {
+        case .putList(let name, let kind, _, _, _): return conflict(name, kind)
+        case .addToList(let name, _, _): return conflict(name, lists[name]?.kind)
+        case .putRules(let text, _, _, _):
+            let error = (try? RuleProgram(yaml: text, source: ruleSource))?.kindErrors(with: valueLists).first
+            return error.map { .unusable(reason: $0.reason) }
+        default: return nil
+        }
+    }
+
     mutating func putList(
         _ name: String, _ kind: ListKind, _ description: String, _ values: [ListedValue], _ details: ListEntryDetails,
         _ mark: ChangeMark

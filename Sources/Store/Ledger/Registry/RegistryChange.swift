@@ -88,7 +88,7 @@ public enum RegistryRefusal: Error, Sendable, Equatable, CustomStringConvertible
         case .tooManyLists(let limit): "there are \(limit) lists, which is the limit"
         case .tooManyValues(let limit): "the lists may hold \(limit) values in all"
         case .tooManyBlockedFields(let limit): "\(limit) own fields have blocks, which is the limit"
-        case .listKindDiffers(let name, let kind): "the list \"\(name)\" holds values of the kind \(kind.name)"
+        case .listKindDiffers(let name, let kind): "the list \"\(name)\" is for values of the kind \(kind.name)"
         case .unusable(let reason): reason
         case .upgradeUnfinished(let what): "\(what) needs `redoubt cluster upgrade finish` first"
         case .preconditionFailed: "If-Match or If-None-Match does not hold"
@@ -105,7 +105,9 @@ extension RegistryChange: Change {
     public func resealed(by resealer: Resealer) -> Self { replacingTexts(resealer.text) }
 
     public mutating func prepare(for state: ControlState, by leader: LeaderView) -> RegistryOutcome? {
-        if let refusal = Judge.refusal(of: self, in: state.clusterVersion) { return .refused(refusal) }
+        if let refusal = Judge.refusal(of: self, in: state.clusterVersion) ?? state.registry.kindConflict(of: self) {
+            return .refused(refusal)
+        }
         guard let precondition = leader.precondition, !state.registry.meets(precondition, self) else { return nil }
         return precondition.decides(over: state.registry.outcome(of: self), self) ? .refused(.preconditionFailed) : nil
     }
