@@ -60,7 +60,7 @@ struct RuleMachine {
                 let target = step.target == 0 ? context.event.currency : CurrencyTag(rawValue: step.target)
                 guard source != target else { break }
                 let value = top - Int(step.small)
-                value.pointee = lists.rates.convert(value.pointee, from: source, to: target)
+                value.pointee = lists.rates(for: context.event).convert(value.pointee, from: source, to: target)
             case .localHour, .localWeekday:
                 top += 1
                 top.pointee = code.zones[Int(step.index)].value(

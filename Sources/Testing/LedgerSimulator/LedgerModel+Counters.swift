@@ -30,5 +30,26 @@ extension LedgerModel {
                     "counters: the count of \(name)")
             }
         }
+        if let place = indexes["kronor"], counters.entries[place].isExact(at: now) {
+            try recountKronor(at: place, now: now, state)
+        }
+    }
+
+    /// Each payment without an outcome must count at the rate of its time, whatever was taken back or filled since.
+    private func recountKronor(at place: Int, now: Int64, _ state: LedgerState) throws(Violation) {
+        let history = state.registry.valueLists.rateHistory
+        if history.periods.count > 1 { count(Counted.converted) }
+        let slot = SimulatedTime.day / 60
+        for user in LedgerClients.userKeys {
+            let own = payments.values.filter { $0.user == user && now / slot - $0.occurredAt / slot <= 60 }
+            // See `RateHistory` for this exception.
+            guard !own.contains(where: \.isAheadOfEntry) else { continue }
+            let expected = own.filter { $0.outcome == nil }.reduce(0) { sum, payment in
+                sum + (payment.euros ?? 0) * history.rates(at: payment.occurredAt).unitsPerEuro(CurrencyTag("SEK")!)
+            }
+            let found = state.profiles.value(ofCounter: place, for: user, at: now)
+            try require(
+                abs(found - expected) < 0.01, "counters: the sum in kronor is \(found), and must be \(expected)")
+        }
     }
 }

@@ -11,7 +11,10 @@ struct Stored {
     /// The payments about which the entry has outcomes or labels.
     var reported: Set<TransactionID> = []
 
+    let timeMicroseconds: Int64
+
     init(_ command: Command?) {
+        timeMicroseconds = command?.timeMicroseconds ?? 0
         let reports = command?.reports ?? []
         labels = reports.compactMap(\.label)[...]
         reported = Set(reports.compactMap { $0.label?.id ?? $0.outcome?.report.id })
@@ -71,7 +74,9 @@ extension LedgerModel {
             takenAt: observed.at, alert: raisesAlert && row.ruling.isAlert ? .new : nil, outcome: event?.outcome,
             details: Self.details(code: sent?.outcomeCode, reference: sent?.providerReference, sent?.fields),
             references: Set(record.references), isPayment: event?.kind == .payment,
-            counterparty: event?.counterpartyKey ?? 0)
+            counterparty: event?.counterpartyKey ?? 0,
+            euros: event?.currency == .baseOfRates ? event?.amountEuros : nil,
+            isAheadOfEntry: record.occurredAtMicroseconds > stored.timeMicroseconds)
         erasedUsers.remove(record.userKey)
         if let event { erasedUsers.remove(event.counterpartyKey) }
         latestEvent = max(latestEvent, record.occurredAtMicroseconds)

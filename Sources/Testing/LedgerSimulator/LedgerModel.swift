@@ -33,6 +33,10 @@ struct LedgerModel {
         /// False for the other kinds of events.
         let isPayment: Bool
         let counterparty: UInt64
+        /// Nil for an event without money.
+        let euros: Double?
+        /// It is dated after its entry, as when the leader's clock is behind.
+        let isAheadOfEntry: Bool
         var importName: String?
     }
 

@@ -22,6 +22,7 @@ enum Counted {
     static let expired = "a payment expired"
     static let recounted = "a counter was recounted"
     static let carried = "a model's counter was recounted"
+    static let converted = "a sum was recounted across a change of the rates"
     static let allowed = "an allowance lifted a rule"
     static let allowedTooLate = "an allowance came after its customer's erasure"
     static let allowedAfterFraud = "an allowance came after its payment's fraud label"
@@ -53,7 +54,7 @@ enum Counted {
         [
             clockOff, undo, snapshot, lookUp, storedAgain, droppedUnread, expired, recounted, blocked,
             withdrawn, reportRestored, amended, resent, carried, interleaved, waitEnded, importUndone, settled,
-            reportedWithPayment, secondEntry, secondEntryUndone, allowed, allowedTooLate, allowedAfterFraud,
+            reportedWithPayment, secondEntry, secondEntryUndone, allowed, allowedTooLate, allowedAfterFraud, converted,
         ]
         + [cacheFull, writeFailed, checkpointCut, storeOpened, idSwept, erasureSwept]
         + (entries + ControlState.kinds.filter { $0 != RecallStep.self }.map { $0.kind.name }).map(entry)

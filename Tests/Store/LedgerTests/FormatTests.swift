@@ -87,7 +87,7 @@ import Testing
     func replicatedState(version: ClusterVersion) throws {
         let known: [ClusterVersion: String] = [
             .v0_5: "10706361b35e0c60",
-            .v0_6: "3cc3adbd1065992e",
+            .v0_6: "ec2f1c17a048cd09",
         ]
         let bytes = try state(version).encode()
         #expect(Int(bytes[0]) == version.version(of: .state))
@@ -99,7 +99,7 @@ import Testing
         var state = try state(version)
         let known: [ClusterVersion: String] = [
             .v0_5: "2ba93ca11bbe3288",
-            .v0_6: "2ba93ca11bbe3288",
+            .v0_6: "f9d7ca5d8f5f1169",
         ]
         var said: [UInt8] = []
         for (place, amount) in ["3.00", "700.00", "12000.00"].enumerated() {
@@ -187,7 +187,7 @@ import Testing
     func governed(version: ClusterVersion) throws {
         let known: [ClusterVersion: String] = [
             .v0_5: "ae902d11bb9ccb2c",
-            .v0_6: "5c8faf06f24f17b9",
+            .v0_6: "dd5634d8a6804d78",
         ]
         let (entries, state) = try governance(version)
         #expect(text(entries) == "15f65dbc3fcbc147")

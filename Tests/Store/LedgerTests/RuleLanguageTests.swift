@@ -52,10 +52,10 @@ import Testing
         try business.list("others", .merchant, ["x"])
         #expect(try business.tell("1x").reasons.contains("is 170 JPY."))
         #expect(business.agrees)
-        for change in [Self.rates(100), .deleteList(name: "shops")] {
-            try business.change(change)
-            #expect(business.follower.profiles.counters.nextFill?.filling.revision == business.leader.registry.revision)
-        }
+        try business.change(Self.rates(100))
+        #expect(business.follower.profiles.counters.nextFill == nil)
+        try business.change(RegistryChange.deleteList(name: "shops"))
+        #expect(business.follower.profiles.counters.nextFill?.filling.revision == business.leader.registry.revision)
     }
 
     @Test(arguments: seeds(4) as [UInt64])

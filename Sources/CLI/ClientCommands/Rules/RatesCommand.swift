@@ -18,9 +18,7 @@ struct RatesCommand: AsyncParsableCommand {
         var request = try AdministrationRequest("PUT", "/rates", ["overrides": table.overrides])
         request.fields["if-match"] = "\"\(table.version)\""
         let receipt = try await trial.send(request, to: cluster)
-        return ChangeResult(
-            receipt,
-            "The rates are in effect. Counters that convert are filled again." + receipt.warningLines)
+        return ChangeResult(receipt, "The rates are in effect." + receipt.warningLines)
     }
 }
 
@@ -37,7 +35,7 @@ struct RatesSetCommand: AdministrationCommand {
         commandName: "set",
         abstract: "Replace the built-in rates of some currencies.",
         discussion: """
-            A rate is the units for one euro. Each change fills the counters that convert again, so set all at once:
+            A rate is the units for one euro. Counters keep earlier payments at the rates of their time.
 
               redoubt rates set SEK=11.2 USD=1.08
             """)

@@ -3,7 +3,7 @@ public import Rules
 
 /// Arranges the counters of a replay that tries other rules.
 ///
-/// The trial's counters count from the first payment, with today's lists and rates. The cluster's own counters began
+/// The trial's counters count from the first payment, with today's lists and history of rates. The cluster's own counters began
 /// later, were filled step by step, and began again with each change of what they read. They run beside the trial's,
 /// and where both have a counter, the trial reads the cluster's. So unchanged rules see exactly what they saw at the
 /// time. Once the two are the same, only one is kept. The models of the time keep their counters, whatever the trial

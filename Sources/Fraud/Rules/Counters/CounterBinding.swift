@@ -4,8 +4,8 @@ import Events
 /// What a counter depends on besides its text: the lists and rates that it reads.
 ///
 /// A later outcome or label takes back what its payment has added, by computing that again. So an event must give the
-/// same contribution as long as the counter lives. Therefore all of this is part of a running counter's identity: when a
-/// list or a rate changes, a new counter takes its place and is filled from the stored payments.
+/// same contribution as long as the counter lives. Therefore the lists are part of a running counter's identity: when one
+/// changes, a new counter takes its place and is filled from the stored payments. Rates have a `RateHistory` instead.
 struct CounterBinding: Sendable, Equatable {
     /// Only the lists that it reads, and the built-in rates unless it converts.
     private(set) var lists = ValueLists()
@@ -18,7 +18,10 @@ struct CounterBinding: Sendable, Equatable {
 
     init(_ definition: CounterDefinition, _ all: ValueLists) {
         let converts = definition.code.instructions.contains { $0.operation == .convert }
-        if converts { lists.rates = all.rates }
+        if converts {
+            lists.rateHistory = all.rateHistory
+            lists.convertsAtTimeOfEvent = true
+        }
         lists.lists = all.lists.filter { definition.code.listNames.contains($0.name) }
         readsRegistry = converts || !definition.code.listNames.isEmpty
         let isPlainSum = definition.shape.measure == .sum && !definition.isMoney
@@ -29,7 +32,7 @@ struct CounterBinding: Sendable, Equatable {
     /// Zero if the counter depends on its text alone.
     var digest: UInt64 {
         guard readsRegistry else { return isReversible ? 1 : 0 }
-        var digest = lists.rates.digest &+ (isReversible ? 1 : 0)
+        var digest = lists.rateHistory.identity &+ (isReversible ? 1 : 0)
         for list in lists.lists {
             let entries = UInt64(list.kind.rawValue) &+ list.keys.digest
             digest = Mathematics.mixed(digest &+ list.identifier &+ entries)
@@ -40,7 +43,7 @@ struct CounterBinding: Sendable, Equatable {
     /// Lists are compared by their digests, as in a counter's identity, so that their size does not matter.
     static func == (one: CounterBinding, other: CounterBinding) -> Bool {
         one.readsRegistry == other.readsRegistry && one.isReversible == other.isReversible
-            && one.lists.rates == other.lists.rates
+            && one.lists.rateHistory == other.lists.rateHistory
             && one.lists.lists.elementsEqual(other.lists.lists) {
                 ($0.identifier, $0.kind, $0.keys.digest) == ($1.identifier, $1.kind, $1.keys.digest)
             }

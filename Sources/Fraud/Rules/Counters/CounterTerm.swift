@@ -54,7 +54,7 @@ package final class CounterTerm: Sendable {
     @inline(__always)
     private func evaluate(_ context: borrowing RuleContext) -> Double {
         guard let plain = expression.plain else { return code.value(of: expression.code, context, lists) }
-        return plain.value(context, lists.rates)
+        return plain.value(context, lists.rates(for: context.event))
     }
 
     private func storedNumber(_ context: borrowing RuleContext) -> Double? {

@@ -61,7 +61,15 @@ public struct ValueLists: Sendable, Equatable {
     package var blocks = Blocks()
     package var allowances = Allowances()
     /// These also come from the registry. They reach rules and counters together with the lists.
-    package var rates = ExchangeRates.builtIn
+    package var rateHistory = RateHistory.builtIn
+    /// True for the lists of a counter. Rules convert at the present rates.
+    var convertsAtTimeOfEvent = false
+
+    package var rates: ExchangeRates { rateHistory.current }
+
+    func rates(for event: borrowing PaymentEvent) -> ExchangeRates {
+        convertsAtTimeOfEvent ? rateHistory.rates(at: event.occurredAtMicroseconds) : rates
+    }
 
     public init() {}
 

@@ -35,6 +35,12 @@ extension RegistryService {
 
     func candidate(_ change: RegistryChange, in today: DetectionRegistry) throws(RegistryRefusal) -> Candidate {
         if let conflict = today.kindConflict(of: change) { throw conflict }
+        var change = change
+        // The tried payments stand for those to come, which the counters will convert at the new rates.
+        if case .putRates(var rates) = change {
+            rates.holdForAllTimes = true
+            change = .putRates(rates)
+        }
         var changed = today
         if case .refused(let refusal) = changed.apply(change, author: "", timeMicroseconds: coordinator.clock.now) {
             throw refusal

@@ -219,6 +219,8 @@ public struct RegistryService: LedgerService {
         case .unusable(let reason):
             if change.isOfRules {
                 .invalidRules([InputFault(detail: reason)])
+            } else if case .putRates = change {
+                .invalid([InvalidField(field: "overrides", reason: reason)])
             } else if case .changePlaceholders = change {
                 .invalid([InvalidField(field: "add", reason: reason)])
             } else {

@@ -133,9 +133,9 @@ extension DetectionRegistry {
 
     /// Computes `valueLists` from `lists`. Returns false if no series of changes could have made these lists.
     mutating func rebuildValueLists() -> Bool {
-        let rates = rates
+        let rates = valueLists.rateHistory
         valueLists = ValueLists()
-        valueLists.rates = rates
+        valueLists.rateHistory = rates
         for (name, list) in lists {
             do throws(RegistryRefusal) { try replace(name, by: list) } catch { return false }
         }

@@ -62,8 +62,7 @@ extension DetectionRegistry {
         case .setAlertLimit(let limit, let ranking): return setBudget(limit, ranking ?? alertRanking, mark)
         case .setAlertRanking(let ranking): return setBudget(alertLimit, ranking, mark)
         case .putRates(let new):
-            guard ownRates != new else { return nil }
-            ownRates = new
+            guard try putRates(new, at: mark.timeMicroseconds) else { return nil }
             ratesMark = mark
             return mark.revision
         case .setObserving(let isOn):

@@ -154,7 +154,8 @@ public struct DetectionRegistry: Sendable, Equatable {
                 == (other.activeModel, other.shadowModel, other.activations, other.alertLimit, other.alertLimitMark)
             && one.inheritedCounters == other.inheritedCounters
             && one.observing == other.observing && one.alertRanking == other.alertRanking
-            && (one.rates, one.ratesMark, one.placeholders) == (other.rates, other.ratesMark, other.placeholders)
+            && (one.ratesMark, one.placeholders) == (other.ratesMark, other.placeholders)
+            && one.valueLists.rateHistory == other.valueLists.rateHistory
     }
 
     /// Follows every change that had an effect.

@@ -112,6 +112,13 @@ extension RegistryChange: Change {
         return precondition.decides(over: state.registry.outcome(of: self), self) ? .refused(.preconditionFailed) : nil
     }
 
+    public mutating func reconcile(with state: borrowing LedgerState) -> RegistryOutcome? {
+        guard case .putRates(var rates) = self else { return nil }
+        rates.holdForAllTimes = state.control.clusterVersion >= .v0_6 && state.control.transactionCount == 0
+        self = .putRates(rates)
+        return nil
+    }
+
     public func apply(to state: inout ControlState, _ entry: ChangeEntry) -> RegistryOutcome {
         let outcome = state.registry.apply(self, author: entry.author, timeMicroseconds: entry.timeMicroseconds)
         // Drop the figures of models that are gone, and the budgets if the limit is gone.
@@ -147,6 +154,7 @@ extension RegistryChange: ByteCodable {
         case setAlertRanking = 21
         case setAlertLimitAndRanking = 22
         case undoImport = 23
+        case putRatesForAllTimes = 24
     }
 
     public static let minimumByteCount = 2
@@ -164,7 +172,7 @@ extension RegistryChange: ByteCodable {
             writer.put((hasDetails ? Tag.addToListWithDetails : .addToList), name, values)
             if hasDetails { details.encode(into: &writer) }
         case .removeFromList(let name, let keys): writer.put(Tag.removeFromList, name, keys)
-        case .putRates(let rates): writer.put(Tag.putRates, rates)
+        case .putRates(let rates): writer.put(rates.holdForAllTimes ? Tag.putRatesForAllTimes : .putRates, rates)
         case .changePlaceholders(let change): writer.put(Tag.changePlaceholders, change)
         case .deleteList(let name): writer.put(Tag.deleteList, name)
         case .putModel(let id, let artifact): writer.put(Tag.putModel, id.rawValue, artifact)
@@ -206,7 +214,10 @@ extension RegistryChange: ByteCodable {
         case .removeFromList:
             let name = try reader.readString()
             self = .removeFromList(name: name, keys: try reader.readArray())
-        case .putRates: self = .putRates(try reader.next())
+        case .putRates, .putRatesForAllTimes:
+            var rates = try OwnRates(from: &reader)
+            rates.holdForAllTimes = tag == .putRatesForAllTimes
+            self = .putRates(rates)
         case .changePlaceholders: self = .changePlaceholders(try reader.next())
         case .deleteList: self = .deleteList(name: try reader.readString())
         case .putModel:

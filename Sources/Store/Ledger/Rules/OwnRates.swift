@@ -7,6 +7,9 @@ public struct OwnRates: Sendable, Equatable, CustomStringConvertible {
     static let encodedRateBytes = 12
 
     public let unitsPerEuro: [CurrencyTag: Double]
+    /// Whether they also hold for the past. The leader sets it while the cluster has no payment, so that an import of
+    /// history counts at these rates. It is no part of their own bytes: see `RegistryChange`.
+    public package(set) var holdForAllTimes = false
 
     public init(_ unitsPerEuro: [CurrencyTag: Double]) { self.unitsPerEuro = unitsPerEuro }
 
@@ -47,6 +50,48 @@ extension DetectionRegistry {
 
     var ownRates: OwnRates {
         get { OwnRates(rates.overrides) }
-        set { valueLists.rates = ExchangeRates(overrides: newValue.unitsPerEuro) }
+        set { valueLists.rateHistory = RateHistory(always: ExchangeRates(overrides: newValue.unitsPerEuro)) }
+    }
+
+    /// The most changes of the rates within the longest window of a counter. One an hour needs about 2,300.
+    static let ratePeriodsKept = 5_000
+
+    /// Returns false if the change has no effect.
+    mutating func putRates(_ new: OwnRates, at time: Int64) throws(RegistryRefusal) -> Bool {
+        guard rates.overrides != new.unitsPerEuro else { return false }
+        guard version >= .v0_6, !new.holdForAllTimes else {
+            ownRates = new
+            return true
+        }
+        // The entry before this one may have the same time.
+        let history = valueLists.rateHistory.adding(
+            RateHistory.Period(startMicroseconds: time + 1, rates: ExchangeRates(overrides: new.unitsPerEuro)),
+            forgettingBefore: time - CounterShape.windows.upperBound - 2 * CounterShape.graceMicroseconds)
+        guard history.periods.count <= Self.ratePeriodsKept else {
+            throw .unusable(reason: "have changed \(Self.ratePeriodsKept) times in 98 days, which is the limit")
+        }
+        valueLists.rateHistory = history
+        return true
+    }
+
+    func encodeRateHistory(into writer: inout ByteWriter) {
+        let history = valueLists.rateHistory
+        writer.put(history.identity, UInt32(history.periods.count))
+        for period in history.periods { writer.put(period.startMicroseconds, OwnRates(period.rates.overrides)) }
+    }
+
+    mutating func decodeRateHistory(from reader: inout ByteReader) throws(MalformedBytes) {
+        let identity = try reader.read(UInt64.self)
+        let count = Int(try reader.read(UInt32.self))
+        guard 1...Self.ratePeriodsKept ~= count else {
+            throw MalformedBytes(offset: reader.offset, reason: "\(count) periods of rates")
+        }
+        var periods: [RateHistory.Period] = []
+        for _ in 0..<count {
+            let start = try reader.read(Int64.self)
+            let rates = ExchangeRates(overrides: try OwnRates(from: &reader).unitsPerEuro)
+            periods.append(RateHistory.Period(startMicroseconds: start, rates: rates))
+        }
+        valueLists.rateHistory = RateHistory(periods: periods, identity: identity)
     }
 }

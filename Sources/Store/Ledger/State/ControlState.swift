@@ -89,6 +89,9 @@ public struct ControlState: Sendable, Equatable {
             Part(\.importUndo), Part(\.remembered), Part(\.privacy.expiredBeforeMicroseconds),
             Part(\.bookmarks, since: .v0_5),
             Part(\.registry.inheritedCounters, since: .v0_6),
+            Part(
+                since: .v0_6, encode: { $0.registry.encodeRateHistory(into: &$1) },
+                decode: { try $0.registry.decodeRateHistory(from: &$1) }),
         ]
     }
 
