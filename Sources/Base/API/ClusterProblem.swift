@@ -56,8 +56,10 @@ extension ClusterStatus.Problem {
             case .unchecked: "It ends by itself while all nodes and their PostgreSQLs run."
             case .lock: "End the session that holds the lock."
             case .logTime: "Wait until then. Payments and backups go on."
-            case .oneDevice: "If it is no real device, run `redoubt placeholders add device_id VALUE`."
-            case .oneIP: "If it is a proxy's, send the customer's, or run `redoubt placeholders add ip VALUE`."
+            case .oneDevice:
+                "`GET /activity/busiest` names it. "
+                    + "If it is no real device, run `redoubt placeholders add device_id VALUE`."
+            case .oneIP: "It is probably a proxy's. Send the customer's IP address, or none."
             case .shard: "Correct the shards in the node's configuration, or the number of partitions."
             case .kafka: "Check the brokers. `GET /pipeline` shows each partition."
             case .job: "Remove that cause. The job then goes on by itself."

@@ -9,7 +9,7 @@ public struct GeneratedPayment: Sendable, Equatable {
     public internal(set) var merchant: Int
     /// Nil if it is unknown, as for payments in a shop.
     public internal(set) var device: Int?
-    /// The last 24 bits of an address in 10.0.0.0/8.
+    /// The last 24 bits of an address in 240.0.0.0/8, which is neither private nor anybody's.
     var address: Int?
     /// The country and town of the payment; `country` is a position in `GeneratedCountry.all`.
     public internal(set) var country: Int
@@ -50,7 +50,7 @@ public struct GeneratedPayment: Sendable, Equatable {
     public var userID: String { "user-\(user)" }
     public var merchantID: String { "m\(merchant)" }
     public var deviceID: String? { device.map { "d\($0)" } }
-    public var ip: String? { address.map { "10.\($0 >> 16 & 255).\($0 >> 8 & 255).\($0 & 255)" } }
+    public var ip: String? { address.map { "240.\($0 >> 16 & 255).\($0 >> 8 & 255).\($0 & 255)" } }
     public var location: String { "\(GeneratedCountry.all[country].towns[town]), \(GeneratedCountry.all[country].tag)" }
 
     /// The payment as detectors see it. Its keys are derived from the numbers.

@@ -59,6 +59,19 @@ import Testing
         #expect(try business.put("lists: {thieves: email}\nrules: []").effect == .changed)
     }
 
+    @Test func theFinishAddsPlaceholdersAndKeepsTheClustersOwn() throws {
+        let business = try Business(version: .v0_5)
+        try business.change(RegistryChange.changePlaceholders(PlaceholderChange(field: "fields", adding: ["tbd"])))
+        func absent() -> [Bool] {
+            let placeholders = business.follower.registry.placeholders
+            return [placeholders.contains("10.0.0.5", in: .ip)]
+                + ["None", "tbd"].map { placeholders.contains(OwnFields.Field("card", $0)) }
+        }
+        #expect(absent() == [false, false, true])
+        try business.change(VersionChange(to: .v0_6))
+        #expect(absent() == [true, true, true])
+    }
+
     @Test func theFinishConvertsEveryStoredVersion() throws {
         let business = try Business("version: 1\n" + Self.rules, version: .v0_5)
         try business.put("rules: []\ncounters: {c: {by: ip, within: 1h, capacity: 100}}")

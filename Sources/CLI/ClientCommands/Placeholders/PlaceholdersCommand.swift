@@ -9,7 +9,7 @@ struct PlaceholdersCommand: AsyncParsableCommand {
             A placeholder such as customer 0 would make one customer out of all guests. The list applies to the API, \
             Kafka and imports. A change leaves stored payments as they are.
 
-              redoubt placeholders add ip 10.0.0.0/8
+              redoubt placeholders add ip 203.0.113.0/24
               redoubt placeholders add fields.email nobody@example.com
               redoubt placeholders remove user_id -- 0 -1
             """,

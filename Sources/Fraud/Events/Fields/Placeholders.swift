@@ -13,6 +13,8 @@ public struct Placeholders: Sendable, Equatable {
         case ip, country
         case reference
         case providerReference = "provider_reference"
+        /// The own fields that name a card, an e-mail address or a delivery address. These values apply beside their others.
+        case sharedDetails = "shared_details"
         /// The own fields that have no values under their name, "fields.NAME".
         case fields
     }
@@ -27,11 +29,13 @@ public struct Placeholders: Sendable, Equatable {
     public let values: [String: [String]]
     /// In the order of `Field.allCases`.
     private let matchers: [(field: Field, matcher: PlaceholderMatcher)]
+    private let detailMatcher: PlaceholderMatcher
     private let ownMatchers: [(name: [UInt8], matcher: PlaceholderMatcher)]
 
     public init(_ values: [String: [String]]) {
         self.values = values.mapValues { Set($0).sorted() }
         matchers = Field.allCases.map { ($0, PlaceholderMatcher(values[$0.rawValue] ?? [], takesRanges: $0 == .ip)) }
+        detailMatcher = PlaceholderMatcher(values[Field.sharedDetails.rawValue] ?? [], takesRanges: false)
         ownMatchers = values.filter { $0.key.hasPrefix(Self.ownPrefix) }.map { name, values in
             (Array(name.utf8.dropFirst(Self.ownPrefix.count)), PlaceholderMatcher(values, takesRanges: false))
         }
@@ -54,17 +58,20 @@ public struct Placeholders: Sendable, Equatable {
 
     /// An empty value counts too.
     public func contains(_ field: OwnFields.Field) -> Bool {
-        var value = field.value
-        return value.withUTF8 { $0.isEmpty || matcher(ofOwn: field.name.utf8).matches(UnsafeRawBufferPointer($0)) }
+        field.value.isEmpty || contains(field.value, inOwnField: Array(field.name.utf8))
     }
 
     package func contains(_ text: String, inOwnField name: [UInt8]) -> Bool {
-        Array(text.utf8).withUnsafeBytes(matcher(ofOwn: name).matches)
+        name.withUnsafeBytes { name in Array(text.utf8).withUnsafeBytes { contains($0, inOwnField: name) } }
     }
 
     /// Allocates nothing.
     public func containsAny(of fields: OwnFields) -> Bool {
-        fields.contains { name, value in value.isEmpty || matcher(ofOwn: name).matches(value) }
+        fields.contains { name, value in value.isEmpty || contains(value, inOwnField: name) }
+    }
+
+    private func contains(_ value: UnsafeRawBufferPointer, inOwnField name: UnsafeRawBufferPointer) -> Bool {
+        matcher(ofOwn: name).matches(value) || detailMatcher.matches(value) && SharedDetail(field: name) != nil
     }
 
     private func matcher(of field: Field) -> PlaceholderMatcher { matchers.first { $0.field == field }!.matcher }
@@ -79,10 +86,33 @@ public struct Placeholders: Sendable, Equatable {
 /// The end of an upgrade puts these lists into the replicated state. Other values therefore need a new `ClusterVersion`.
 extension Placeholders {
     /// The list of a new cluster, and of files that are read without a cluster.
-    public static let standard: Placeholders = {
-        func spellings(_ words: String...) -> [String] {
-            words.flatMap { [$0, $0.uppercased(), $0.prefix(1).uppercased() + $0.dropFirst()] }
-        }
+    public static let standard = standardBeforeV0_6.withAdditionsOfV0_6
+
+    public static func standard(in version: ClusterVersion) -> Placeholders {
+        version < .v0_6 ? standardBeforeV0_6 : standard
+    }
+
+    /// With the values that the entry of version 0.6 adds to every cluster's list.
+    public var withAdditionsOfV0_6: Placeholders {
+        var values = values
+        // No customer has one of these on the internet. It is a proxy's, and would link all who pass that.
+        values[Field.ip.rawValue, default: []] += [
+            "10.0.0.0/8", "100.64.0.0/10", "169.254.0.0/16", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7", "fe80::/10",
+        ]
+        values[Field.sharedDetails.rawValue] =
+            ["0", "-1", "-", "--", "---", ".", "?", "#N/A", "<NA>", "Not Available", "Not Provided", "No Card"]
+            + Self.spellings(
+                "none", "null", "nil", "nan", "n/a", "n.a.", "na", "unknown", "undefined", "false", "empty", "blank",
+                "missing", "not available", "not applicable", "not provided", "not set", "no card", "no_card", "nocard",
+                "no address", "no email")
+        return Placeholders(values)
+    }
+
+    private static func spellings(_ words: String...) -> [String] {
+        words.flatMap { [$0, $0.uppercased(), $0.prefix(1).uppercased() + $0.dropFirst()] }
+    }
+
+    private static let standardBeforeV0_6: Placeholders = {
         // What programming languages print for a missing value. In an own field, "none" and "unknown" may be answers.
         let printed = ["null", "NULL", "(null)", "<nil>", "undefined", "NaN", "[object Object]"]
         let missing = printed + ["nil", "n/a", "N/A", "-"] + spellings("none", "unknown", "undefined", "false")
@@ -104,7 +134,7 @@ extension Placeholders {
 
     /// An upgraded cluster keeps the customers, merchants and references that it has.
     public static let upgraded: Placeholders = {
-        var values = standard.values
+        var values = standardBeforeV0_6.values
         for field in [Field.userID, .merchantID, .reference] { values[field.rawValue] = [] }
         return Placeholders(values)
     }()

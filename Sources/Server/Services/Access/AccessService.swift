@@ -141,7 +141,7 @@ public final class AccessService: LedgerService {
         case .deleteList(let name): details.removed = try stored(in: name) { _ in true }
         case .changePlaceholders(let change):
             let before = registry.placeholders.values(for: change.field)
-            let after = change.applied(to: registry.placeholders).values(for: change.field)
+            let after = change.applied(to: registry.placeholders, in: registry.version).values(for: change.field)
             details.entries = after.filter { !before.contains($0) }
             details.removed = before.filter { !after.contains($0) }
         default: return nil

@@ -41,7 +41,7 @@ public final class IntakeWatch: Sendable {
     package func count(_ payment: SubmittedTransaction, removed: [Placeholders.Field], isLive: Bool) {
         let sample = Sample(
             device: payment.transaction.deviceID?.hashValue,
-            address: payment.transaction.ip?.privateIPAddress?.hashValue)
+            address: payment.original.ip?.privateIPAddress?.hashValue)
         state.withLock { state in
             for field in removed { state.counts.placeholders[field.rawValue, default: 0] += 1 }
             for warning in payment.warnings {
@@ -63,8 +63,7 @@ public final class IntakeWatch: Sendable {
         func problem(_ kind: ClusterStatus.Problem.Kind, _ subject: String, _ hashes: [Int]) -> ClusterStatus.Problem? {
             let most = Dictionary(hashes.map { ($0, 1) }, uniquingKeysWith: +).values.max() ?? 0
             guard 2 * most > ring.count else { return nil }
-            let detail =
-                "one \(subject) has \(most) of this node's last \(ring.count) payments, and GET /activity/busiest names it"
+            let detail = "one \(subject) has \(most) of this node's last \(ring.count) payments"
             return ClusterStatus.Problem(kind, detail)
         }
         return [

@@ -31,9 +31,9 @@ public struct PlaceholderChange: Sendable, Equatable, CustomStringConvertible {
         "\(resets ? "reset" : "change") the placeholders of \(field): add \(added.count), remove \(removed.count)"
     }
 
-    public func applied(to placeholders: Placeholders) -> Placeholders {
+    public func applied(to placeholders: Placeholders, in version: ClusterVersion) -> Placeholders {
         var values = placeholders.values
-        if resets { values[field] = Placeholders.standard.values[field] }
+        if resets { values[field] = Placeholders.standard(in: version).values[field] }
         let before = Set(Placeholders(values).values(for: field))
         let after = before.union(added).subtracting(removed)
         if after != before { values[field] = Array(after) }
@@ -52,7 +52,7 @@ extension PlaceholderChange: ByteCodable {
 extension DetectionRegistry {
     /// Returns false if the change has no effect.
     mutating func changePlaceholders(_ change: PlaceholderChange) throws(RegistryRefusal) -> Bool {
-        let changed = change.applied(to: placeholders)
+        let changed = change.applied(to: placeholders, in: version)
         guard changed != placeholders else { return false }
         guard changed.values(for: change.field).count <= Placeholders.maximumValues,
             changed.values.count <= Placeholders.maximumFields

@@ -74,9 +74,10 @@ extension DetectionRegistry {
         case .changePlaceholders(let change): return try changePlaceholders(change) ? mark.revision : nil
         case .upgrade(let new, let isNew):
             if new.hasTimeline, isNew || version == .initial && mark.author == VersionChange.founder {
-                placeholders = .standard
+                placeholders = .standard(in: new)
                 alertRanking = .standard
             }
+            if version < .v0_6, new >= .v0_6 { placeholders = placeholders.withAdditionsOfV0_6 }
             upgrade(to: new)
             if isNew, alertLimitMark == nil { alertLimit = .standard }
             return mark.revision

@@ -42,7 +42,7 @@ struct Payment: Sendable {
         let own = reference.map { #""reference":"\#($0)","fields":{"card":"card-\#(user)"},"# } ?? ""
         json =
             "{\(identity)\(own)\"user_id\":\"\(user)\",\"amount\":\"\(amount)\",\"currency\":\"\(isInvalid ? "E!" : "EUR")\","
-            + "\"device_id\":\"phone \(cents % 40 == 0 ? "of many" : String(user.suffix(4)))\",\"ip\":\"10.0.\(shop).\(cents % 200)\","
+            + "\"device_id\":\"phone \(cents % 40 == 0 ? "of many" : String(user.suffix(4)))\",\"ip\":\"198.18.\(shop).\(cents % 200)\","
             + "\"merchant\":\"shop \(shop)\",\"merchant_id\":\"m\(shop)\",\"location\":\"\(place)\"}"
     }
 }
