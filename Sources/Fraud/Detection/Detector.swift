@@ -221,7 +221,7 @@ public final class Detector {
         let needsNoVerdict = isPayment && event.outcome == .declined && !isAttack
 
         // 3. Add the block that the scores ask for. In three cases it becomes a review: a recheck of the merchant, a
-        // payout from a device that is not new, and a payment that is suspicious only for its pace.
+        // payout from a device that is not new, and a payment that is suspicious only for its pace or its cards.
         var isRecheck = false
         if scoresApply, byScores.decision == .block, !demands.block {
             isRecheck =
@@ -229,7 +229,7 @@ public final class Detector {
             // A payout can wait for a person, and the customer's savings may be older than the cluster.
             let isOwnPayout = event.kind == .payout && payment.pointee.observation.features[.accountDeviceIsNew] != 1
             let reviewsInstead =
-                isRecheck || scores != nil && (isOwnPayout || isSuspiciousOnlyForPace(payment, at: position))
+                isRecheck || scores != nil && (isOwnPayout || isSuspiciousOnlyForRepeating(payment, at: position))
             demands.add(reviewsInstead ? .review : .block)
         }
 
@@ -237,8 +237,11 @@ public final class Detector {
         var choice: AlertChoice?
         var isSample = false
         if scoresApply, !demands.block, !demands.review, !needsNoVerdict {
-            if let turn {
+            if var turn {
                 var claim = byScores.claim
+                // Without a model any points compete, and most are too few for a review.
+                if scores == nil, byScores.decision == .approve { turn.hasFloor = false }
+                if turn.hasFloor { claim.clearLargeLoss(euros: event.amountEuros) }
                 if turn.ranking == .expectedLoss {
                     claim.rankByExpectedLoss(
                         euros: event.amountEuros, payment.pointee.observation.features, isAttack: isAttack)
@@ -296,11 +299,12 @@ public final class Detector {
         return clear.nextDown
     }
 
-    /// Honest customers order twice, too. So pace alone gets a review, however sure the model is.
-    private func isSuspiciousOnlyForPace(_ payment: UnsafePointer<Staged>, at position: Int) -> Bool {
+    /// Honest customers order twice, too, or pay one order with several cards. So that alone gets a review, however sure the
+    /// model is.
+    private func isSuspiciousOnlyForRepeating(_ payment: UnsafePointer<Staged>, at position: Int) -> Bool {
         guard let explainer else { return false }
         return rows.withUnsafeBufferPointer { rows in
-            explainer.findsOnlyPace(
+            explainer.findsOnlyRepeating(
                 in: payment.pointee.event, payment.pointee.observation, history: payment.pointee.history,
                 row: UnsafeBufferPointer(rebasing: rows[position * rowWidth..<(position + 1) * rowWidth]))
         }
@@ -372,10 +376,11 @@ public final class Detector {
     private static let sample = Reason(
         code: "model_sample", text: "one alert in 50 is drawn at random, to learn what the engine misses", points: 0)
 
-    /// The payment's random number, 0..<1. It depends only on the customer's keyed hash and the payment's time, so it
-    /// is the same on every node.
+    /// The payment's random number, 0..<1. It depends only on the payment's time and a keyed hash, so it is the same on
+    /// every node, and nobody can foresee it.
     private static func draw(for event: PaymentEvent) -> Float {
-        var random = SeededRandom(seed: event.userKey &+ UInt64(bitPattern: event.occurredAtMicroseconds))
+        let key = event.userKey == 0 ? event.merchantKey : event.userKey
+        var random = SeededRandom(seed: key &+ UInt64(bitPattern: event.occurredAtMicroseconds))
         // The upper 24 of the 64 bits fit a Float exactly.
         return Float(random.next() >> 40) * 0x1p-24
     }

@@ -26,6 +26,9 @@ public enum AlertLimit: Sendable, Equatable {
 /// A balance corrects the errors of that estimate: each competing payment adds the rate to it, and each chosen one
 /// subtracts 1. A positive balance widens the share that is chosen, and a negative one narrows it.
 ///
+/// The standard limit is one that nobody chose, and gives a shop with thirty orders a day one review a week. So it has a
+/// floor, below which every doubtful payment is reviewed.
+///
 /// The budget is replicated state. The leader decides with `choose`, and recording its choices in the same order leads
 /// to an equal budget on every node.
 public struct AlertBudget: Sendable, Equatable {
@@ -36,6 +39,8 @@ public struct AlertBudget: Sendable, Equatable {
         /// The payment occurred more than a day before it was accepted.
         fileprivate let isLate: Bool
         let ranking: AlertRanking
+        /// Whether the floor applies, and a likely large loss is reviewed whatever the budget.
+        var hasFloor = false
 
         /// - Parameter time: when the payment counts as accepted, in microseconds since 1970.
         public init(
@@ -58,6 +63,8 @@ public struct AlertBudget: Sendable, Equatable {
     /// The same for old payments (see `isOld`), so that they don't use up today's alerts.
     private var oldBalance: Float = 0
 
+    /// With a floor, at least so many doubtful payments are chosen within 24 hours.
+    private static let dailyFloor = 5
     /// How fast the budget catches up: one alert too few makes the next about 1.3 times as likely.
     private static let correction: Float = 0.36
     /// The most alerts that are saved up, or overdrawn.
@@ -111,13 +118,18 @@ public struct AlertBudget: Sendable, Equatable {
             if room >= 1, isOutlier { outcome = .chosen }
         case .doubtful:
             // A balance that is nearly full can't be saved up further, so any doubtful payment is chosen.
-            outcome = hasRoom && (room + 1 >= Self.largestBalance || isAmongHighest) ? .chosen : .heldBack
+            let fits = hasRoom && (room + 1 >= Self.largestBalance || isAmongHighest)
+            outcome = fits || isBelowFloor(turn) ? .chosen : .heldBack
         case .clear: outcome = .clear
         }
 
         let choice = AlertChoice(rank: rank, isSample ? .chosen : outcome)
         record(choice, turn, rate: rate)
         return (choice, isSample)
+    }
+
+    private func isBelowFloor(_ turn: Turn) -> Bool {
+        turn.hasFloor && !isOld(turn) && volume.ending(at: turn.time).total(.chosen) < Self.dailyFloor
     }
 
     /// Whether doubtful payments alone fill the budget. A faint one then adds no review: it replaces one of less value.
@@ -183,12 +195,16 @@ public struct AlertTerms: Sendable {
     private let time: Int64
     private let ownTimes: [Int64]
     private let ranking: AlertRanking
+    private let hasFloor: Bool
 
-    /// - Parameter ownTimes: a time for each event of an import, which replaces `time`.
+    /// - Parameters:
+    ///   - ownTimes: a time for each event of an import, which replaces `time`.
+    ///   - version: the cluster's at that time, so that a backtest chooses as the cluster did.
     public init(
         _ limit: AlertLimit, at time: Int64, ownTimes: [Int64] = [],
-        ranking: AlertRanking = .standard
+        ranking: AlertRanking = .standard, version: ClusterVersion = .latest
     ) {
+        hasFloor = limit == .standard && version >= .v0_6
         self.limit = limit
         self.time = time
         self.ownTimes = ownTimes
@@ -198,9 +214,11 @@ public struct AlertTerms: Sendable {
     /// Nil for an event that no model scores: it has no part in the budget.
     public func turn(of event: borrowing PaymentEvent, at position: Int) -> AlertBudget.Turn? {
         guard event.kind.isScored else { return nil }
-        return AlertBudget.Turn(
+        var turn = AlertBudget.Turn(
             limit, at: ownTimes.isEmpty ? time : ownTimes[position], occurredAt: event.occurredAtMicroseconds,
             ranking: ranking)
+        turn.hasFloor = hasFloor
+        return turn
     }
 }
 

@@ -17,6 +17,8 @@ package struct BudgetClaim {
     private static let seriesEuros: Float = 300
     /// The least expected loss in euros for which an otherwise ordinary payment is worth an analyst's time.
     private static let reviewEuros: Float = 25
+    /// An expected loss in euros that is worth a review even when the budget is spent.
+    private static let largeLossEuros: Float = 500
     /// A suspicion is faint if the probability is below the threshold `doubtful` by at most this factor.
     private static let faintFactor: Float = 10
     /// The probability, as a fraction of the threshold `doubtful`, is divided by this to give `largestShare`.
@@ -61,6 +63,11 @@ package struct BudgetClaim {
         score = probability
         largestShare = suspicion == .ordinary ? probability / thresholds.doubtful / Self.largestShareDivisor : 0
         draw = 0
+    }
+
+    /// Takes a doubtful payment out of the competition if it is likely to lose much money.
+    package mutating func clearLargeLoss(euros: @autoclosure () -> Double) {
+        if suspicion == .doubtful, score * Float(euros()) >= Self.largeLossEuros { suspicion = .clear }
     }
 
     /// Ranks by the score times the amount. A very large payment that is otherwise ordinary becomes a faint suspicion.

@@ -42,16 +42,26 @@ public struct DailyVolume: Sendable, Equatable {
     mutating func add(at time: Int64, _ outcome: Outcome) {
         // Payments that are imported late must not use up today's alerts.
         guard covers(time) else { return }
-        let hour = time / Self.hourMicroseconds
-        if hour > latestHour {
-            if latestHour == 0 { firstHour = hour }
-            for newHour in max(latestHour + 1, hour - Int64(Self.hours) + 1)...hour {
-                for outcome in Outcome.allCases { counts[Self.index(newHour, outcome)] = 0 }
-            }
-            latestHour = hour
-        }
+        advance(to: time)
         // A payment of an earlier hour counts in the latest one.
         counts[Self.index(latestHour, outcome)] += 1
+    }
+
+    private mutating func advance(to time: Int64) {
+        let hour = time / Self.hourMicroseconds
+        guard hour > latestHour else { return }
+        if latestHour == 0 { firstHour = hour }
+        for newHour in max(latestHour + 1, hour - Int64(Self.hours) + 1)...hour {
+            for outcome in Outcome.allCases { counts[Self.index(newHour, outcome)] = 0 }
+        }
+        latestHour = hour
+    }
+
+    /// The 24 hours that end at this time, if it is later than the latest payment.
+    public func ending(at time: Int64) -> DailyVolume {
+        var volume = self
+        volume.advance(to: time)
+        return volume
     }
 
     private static func index(_ hour: Int64, _ outcome: Outcome) -> Int {

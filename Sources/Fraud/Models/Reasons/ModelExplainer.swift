@@ -50,13 +50,17 @@ package struct ModelExplainer {
         return reasons
     }
 
-    /// Whether nothing speaks against the payment but how soon it follows the customer's others.
-    package func findsOnlyPace(
+    /// Whether nothing speaks against the payment but how soon it follows the customer's others, and the number of the
+    /// customer's cards while none was declined.
+    package func findsOnlyRepeating(
         in event: PaymentEvent, _ observation: Observation, history: TokenSequence, row: UnsafeBufferPointer<Float>
     ) -> Bool {
-        guard observation.modelFeatures[.count1h] > 1, !heldModel.value.isImported else { return false }
-        let findings = Findings(event, observation, history: history).all
-        guard findings.allSatisfy({ $0.topic == .pace || $0.topic == .customer }) else { return false }
+        guard !heldModel.value.isImported else { return false }
+        var topics = Set(Findings(event, observation, history: history).all.map(\.topic))
+        guard observation.modelFeatures[.count1h] > 1 || topics.contains(.cards) else { return false }
+        let hasDeclines = observation.features[.declines1h] > 0 || observation.features[.declinedOrders24h] > 0
+        if !hasDeclines { topics.remove(.cards) }
+        guard topics.isSubset(of: [.pace, .customer]) else { return false }
         guard !heldModel.value.ownInputs.isEmpty else { return true }
         let evidence = evidence(row)
         let total = evidence.reduce(0) { $0 + max($1, 0) }

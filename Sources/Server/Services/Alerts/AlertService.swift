@@ -306,9 +306,10 @@ public final class AlertService: LedgerService {
     public func alertBudget(
         consistency: ReadConsistency = .linearizable
     ) async throws(BackendError) -> AlertBudgetAnswer {
-        try await coordinator.read(consistency) { state, _ in
+        let now = coordinator.clock.now
+        return try await coordinator.read(consistency) { state, _ in
             let registry = state.registry
-            let volume = state.budgets.active.volume
+            let volume = state.budgets.active.volume.ending(at: now)
             var answer = AlertBudgetAnswer(
                 alertsPerThousand: nil, alertsPerDay: nil, ranking: registry.alertRanking.name,
                 changedBy: registry.alertLimitMark?.author,

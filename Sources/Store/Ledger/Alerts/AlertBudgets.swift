@@ -53,7 +53,7 @@ public struct AlertBudgets: Sendable, Equatable {
 extension DetectionRegistry {
     /// Returns nil if there is no alert limit.
     public func alertTerms(at time: Int64, ownTimes: [Int64] = []) -> AlertTerms? {
-        alertLimit.map { AlertTerms($0, at: time, ownTimes: ownTimes, ranking: alertRanking) }
+        alertLimit.map { AlertTerms($0, at: time, ownTimes: ownTimes, ranking: alertRanking, version: version) }
     }
 }
 
