@@ -53,6 +53,32 @@ struct AllowanceRouteTests {
         }
     }
 
+    @Test("It covers the attempts that the customer has made since, and no earlier one", arguments: ["ada", nil])
+    func coversLaterAttempts(user: String?) async throws {
+        try await withStolenCards { gateway in
+            let large = ["device_id": "d1", "amount": "950"]
+            _ = try await pay(gateway, user: user, card: "c2", ["device_id": "d1"])
+            let first = try await pay(gateway, user: user, ["device_id": "d1"]).id
+            _ = try await pay(gateway, user: user, card: "c3", large)
+            _ = try await pay(gateway, user: "bea", card: "c2", ["device_id": "d1"])
+            let receipt = try await gateway.send("POST", "/transactions/\(first)/allowance")
+            #expect(receipt["lifted"] as? [String] == ["stolen", "large"])
+            #expect(try await pay(gateway, user: user, large).decision == "approve")
+            #expect(try await pay(gateway, user: user, card: "c2", ["device_id": "d1"]).decision == "block")
+        }
+    }
+
+    @Test("Its end closes the request that waits for it")
+    func endsRequest() async throws {
+        try await withStolenCards { gateway in
+            try await gateway.send("PUT", "/approvals/setting", #"{"required":true}"#)
+            let path = "/transactions/\(try await pay(gateway).id)/allowance"
+            try await gateway.send("POST", path)
+            #expect(try await gateway.send("DELETE", path)["changed"] as? Bool == true)
+            #expect(try await gateway.column("state", of: "requests", at: "/approvals") == ["withdrawn"])
+        }
+    }
+
     @Test("Any payment of a guest ends all of that guest's allowances")
     func endsForGuest() async throws {
         try await withStolenCards { gateway in

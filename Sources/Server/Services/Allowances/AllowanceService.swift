@@ -13,6 +13,8 @@ public struct AllowanceService: LedgerService {
     private static let paymentsAtOnce = 500
     /// Above the parts of the review that it follows.
     private static let firstPart = 1_000
+    /// The most later attempts of a customer that an allowance covers. Their keys must fit into its entry.
+    private static let laterAttemptsCovered = 20
     private static let overtaken = "was labelled again or erased in the meantime"
 
     let coordinator: Coordinator
@@ -50,26 +52,42 @@ public struct AllowanceService: LedgerService {
     public func preview(forCustomerOf payment: TransactionView) async throws(BackendError) -> AllowancePreview {
         let state = try await coordinator.control(.linearizable)
         var receipt = AllowanceReceipt()
-        _ = try entry(for: payment, state.registry.program, &receipt)
+        _ = try await entry(for: payment, state.registry.program, &receipt)
         return AllowancePreview(receipt, needsApproval: state.approvals.isRequired)
     }
 
     public func end(forCustomerOf payment: TransactionView, by author: Author) async throws(BackendError)
         -> ChangeReceipt
     {
-        let list = try await coordinator.registry.current(.linearizable).registry.allowances
+        let state = try await coordinator.control(.linearizable)
         let own = key(ofCustomerOf: payment)
-        let keys = try list?.keys(ofCustomerOf: event(of: payment), userKey: own) ?? [own]
-        return try await coordinator.registry.change(.endAllowances(keys), author: author)
+        let event = try event(of: payment)
+        let keys = state.registry.allowances?.keys(ofCustomerOf: event, userKey: own) ?? [own]
+        return try await end(keys, requests: state.approvals.requests(allowingCustomerOf: event, userKey: own), author)
     }
 
     /// For a payment that retention has deleted.
     public func end(restingOn id: TransactionID, by author: Author) async throws(BackendError) -> ChangeReceipt {
-        let list = try await coordinator.registry.current(.linearizable).registry.allowances
-        guard let key = list?.keys(ofEntriesWith: Allowances.key(ofPayment: id.rawValue)).first else {
-            throw .notFound(what: "transaction \(id)")
+        let state = try await coordinator.control(.linearizable)
+        let keys = state.registry.allowances?.keys(ofEntriesWith: Allowances.key(ofPayment: id.rawValue)) ?? []
+        let requests = state.approvals.requests(allowingPayment: id)
+        guard !keys.isEmpty || !requests.isEmpty else { throw .notFound(what: "transaction \(id)") }
+        return try await end(keys, requests: requests, author)
+    }
+
+    /// Closes the requests first, so that no second person can bring the allowance back.
+    private func end(_ keys: [UInt64], requests: [ChangeRequest], _ author: Author) async throws(BackendError)
+        -> ChangeReceipt
+    {
+        for request in requests {
+            let action: ApprovalAction = request.author == author.name ? .withdraw : .reject
+            // A request that was approved meanwhile has made an entry, which ends below.
+            _ = try await coordinator.change(
+                AccessChange.close(request: request.id, action, note: "the allowance was ended"), by: Author(author.name))
         }
-        return try await coordinator.registry.change(.endAllowances([key]), author: author)
+        var receipt = try await coordinator.registry.change(.endAllowances(keys), author: author)
+        if !requests.isEmpty { receipt.changed = true }
+        return receipt
     }
 
     // MARK: Following verdicts
@@ -125,7 +143,7 @@ public struct AllowanceService: LedgerService {
         let registry = try await coordinator.registry.current().registry
         var values: [ListedValue] = []
         for payment in payments {
-            if let value = try entry(for: payment, registry.program, &receipt) { values.append(value) }
+            if let value = try await entry(for: payment, registry.program, &receipt) { values.append(value) }
         }
         guard !values.isEmpty else { return }
         // With a round end, a repetition is the same request for a second person.
@@ -155,17 +173,31 @@ public struct AllowanceService: LedgerService {
         }
     }
 
-    /// Nil if the customer could not be recognised again.
+    /// Covers the payment and its customer's later attempts. Nil if the customer could not be recognised again.
     private func entry(
         for payment: TransactionView, _ rules: RuleProgram, _ receipt: inout AllowanceReceipt
-    ) throws(BackendError) -> ListedValue? {
-        let event = try event(of: payment)
-        let codes = payment.decision.reasonCodes.filter { !RuleProgram.isRemark($0) }
-        let scopes = codes.map { rules.scope(ofRule: $0, for: event) }
-        guard let keys = Allowances.keys(allowing: event, rules: scopes.compactMap(\.self)) else {
+    ) async throws(BackendError) -> ListedValue? {
+        guard let own = try keys(allowing: payment, rules, &receipt) else {
             receipt.refusal = "names a guest without a device, a card or an e-mail address, who could not be recognised"
             return nil
         }
+        var all = own + [Allowances.key(ofPayment: payment.id.rawValue)]
+        for attempt in try await stoppedAttempts(after: payment) {
+            for key in try keys(allowing: attempt, rules, &receipt) ?? [] where !all.contains(key) { all.append(key) }
+        }
+        let key = key(ofCustomerOf: payment)
+        return ListedValue(
+            key: key, keys: Array(all.prefix(ListedValue.maximumKeys)), sealed: seal(payment.id.description, key))
+    }
+
+    /// Adds the payment's reasons to the receipt.
+    private func keys(
+        allowing payment: TransactionView, _ rules: RuleProgram, _ receipt: inout AllowanceReceipt
+    ) throws(BackendError) -> [UInt64]? {
+        let event = try event(of: payment)
+        let codes = payment.decision.reasonCodes.filter { !RuleProgram.isRemark($0) }
+        let scopes = codes.map { rules.scope(ofRule: $0, for: event) }
+        guard let keys = Allowances.keys(allowing: event, rules: scopes.compactMap(\.self)) else { return nil }
         for (code, scope) in zip(codes, scopes) where !receipt.lifted.contains(code) && !receipt.kept.contains(code) {
             if scope != nil || RuleProgram.isReserved(code) {
                 receipt.lifted.append(code)
@@ -173,10 +205,26 @@ public struct AllowanceService: LedgerService {
                 receipt.kept.append(code)
             }
         }
-        let key = key(ofCustomerOf: payment)
-        return ListedValue(
-            key: key, keys: keys + [Allowances.key(ofPayment: payment.id.rawValue)],
-            sealed: seal(payment.id.description, key))
+        return keys
+    }
+
+    /// A stopped customer tries again before complaining, and those attempts bring further reasons. The newest come first,
+    /// and known frauds are left out.
+    private func stoppedAttempts(after payment: TransactionView) async throws(BackendError) -> [TransactionView] {
+        var query = TransactionQuery(TransactionFilter(fromMicroseconds: payment.transaction.occurredAtMicroseconds))
+        query.userID = payment.transaction[.userID]
+        if query.userID == nil {
+            // A guest without a device is recognised by the card, so the attempt with another card is a stranger's.
+            guard let device = payment.transaction.deviceID else { return [] }
+            query.filter.deviceID = device
+        }
+        let customer = Allowances.customer(of: try event(of: payment))
+        var attempts: [TransactionView] = []
+        for attempt in try await coordinator.payments.transactions(query).records
+        where attempt.id != payment.id && attempt.decision.decision != .approve && attempt.label?.verdict != .fraud {
+            if Allowances.customer(of: try event(of: attempt)) == customer { attempts.append(attempt) }
+        }
+        return Array(attempts.prefix(Self.laterAttemptsCovered))
     }
 
     private func event(of payment: TransactionView) throws(BackendError) -> PaymentEvent {

@@ -69,10 +69,19 @@ extension Approvals {
     mutating func dropAllowances(after label: LabelEvent, on id: TransactionID, ofUser userKey: UInt64, at time: Int64)
     {
         guard !pending.isEmpty, let selector = AllowanceSelector(label, on: id, ofUser: userKey) else { return }
-        close(as: .dropped, note: "it names a customer whose payment has got another label", at: time) { request in
-            guard case .addToList(Allowances.list, let values, _)? = request.change else { return false }
-            return values.contains { $0.key == selector.userKey || selector.numbers.contains(where: $0.keys.contains) }
-        }
+        close(
+            as: .dropped, note: "it names a customer whose payment has got another label", at: time,
+            where: selector.isAskedFor)
+    }
+
+    /// The pending requests for an allowance of this customer.
+    package func requests(allowingCustomerOf payment: PaymentEvent, userKey: UInt64) -> [ChangeRequest] {
+        pending.filter(AllowanceSelector(customerOf: payment, userKey: userKey).isAskedFor)
+    }
+
+    /// The pending requests for an allowance that rests on this payment.
+    package func requests(allowingPayment id: TransactionID) -> [ChangeRequest] {
+        pending.filter(AllowanceSelector(payment: id).isAskedFor)
     }
 }
 
@@ -98,7 +107,12 @@ private struct AllowanceSelector {
         }
     }
 
-    private init(payment id: TransactionID) { numbers = [Allowances.key(ofPayment: id.rawValue)] }
+    init(payment id: TransactionID) { numbers = [Allowances.key(ofPayment: id.rawValue)] }
+
+    func isAskedFor(by request: ChangeRequest) -> Bool {
+        guard case .addToList(Allowances.list, let values, _)? = request.change else { return false }
+        return values.contains { $0.key == userKey || numbers.contains(where: $0.keys.contains) }
+    }
 }
 
 extension DetectionRegistry.ValueList {

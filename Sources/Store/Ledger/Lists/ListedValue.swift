@@ -15,7 +15,7 @@ public struct ListedValue: Sendable, Equatable {
 
     /// The longest text, in characters.
     public static let maximumLength = 256
-    static let maximumKeys = Int(UInt8.max)
+    package static let maximumKeys = Int(UInt8.max)
     static let maximumSealedBytes = maximumCharacterBytes * maximumLength + Sealer.overhead
     /// UTF-8 needs at most so many bytes for a Unicode scalar.
     private static let maximumCharacterBytes = 4
