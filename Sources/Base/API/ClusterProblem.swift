@@ -41,6 +41,7 @@ extension ClusterStatus.Problem {
         case twoVoters = "two_voters"
         case observing
         case noPayments = "no_payments"
+        case noModel = "no_model"
         case noBackup = "no_backup"
         case backup, retention, paused
 
@@ -75,6 +76,9 @@ extension ClusterStatus.Problem {
             case .twoVoters: "Add a third node."
             case .observing: "When you trust the decisions, run `redoubt observe off`."
             case .noPayments: "Check that your checkout reaches these nodes, or Kafka. Its own log has the errors."
+            case .noModel:
+                "Run `redoubt model activate` with one of `redoubt model list`, "
+                    + "or `redoubt model push FILE --activate` with default.model, which comes with the program."
             case .noBackup:
                 "Run `redoubt setup`, `redoubt demo` or `cluster/up` with `--backup TARGET`. "
                     + "Elsewhere add `backup` to each node's configuration."

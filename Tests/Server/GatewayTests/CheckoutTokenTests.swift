@@ -46,9 +46,22 @@ import Testing
         #expect(details(at: now).isEmpty)
     }
 
-    @Test func `are none if a program renews them`() {
-        use(until: Self.day, at: Self.day - 5)
-        #expect(details(at: Self.day - 5).isEmpty)
+    @Test func `of a day are a problem until a program is seen to renew them`() {
+        let counts = (Int64(0)..<4).map { day in
+            use(from: day * Self.day, until: (day + 1) * Self.day, at: day * Self.day)
+            return details(at: day * Self.day).count
+        }
+        #expect(counts == [1, 1, 0, 0])
+    }
+
+    @Test func `stay a problem while one checkout of their subject still uses the old one`() {
+        for second: Int64 in 0..<2 {
+            use(until: 10 * Self.day, at: second)
+            use(until: 900 * Self.day, at: second)
+        }
+        #expect(details(at: 2).count == 1)
+        use(until: 900 * Self.day, at: 4_000)
+        #expect(details(at: 4_000).isEmpty)
     }
 
     @Test func `are kept for the hundred subjects that expire first`() {

@@ -21,8 +21,8 @@ struct ClusterStatusCommand: AdministrationCommand {
         discussion: """
             Asks every node. The verdict and the problems come first, then members, roles, indexes and PostgreSQL states.
 
-            Exit code: 0 when there is a leader and every node is ready, 1 otherwise. It does not follow the verdict, \
-            which --json has as `verdict`.
+            Exit code: 1 when there is no leader or a node is not ready. Otherwise 0 when the business is protected, and 4 \
+            when it is not, as before the first payment.
             """)
 
     @OptionGroup var administration: AdministrationOptions
@@ -90,6 +90,11 @@ package struct ClusterSummary: CommandResult {
     }
 
     package var isFailure: Bool { leader == nil || members.contains { !$0.ready } }
+
+    package var exitStatus: Int32 { isFailure ? 1 : verdict == .protected ? 0 : Self.unprotectedStatus }
+
+    /// The lower codes have their meanings in all commands.
+    private static let unprotectedStatus: Int32 = 4
 
     package var text: String {
         let table = TextTable.text(

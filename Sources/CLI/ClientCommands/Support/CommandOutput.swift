@@ -7,10 +7,13 @@ package protocol CommandResult: Encodable {
     var text: String { get }
     /// The command has a result and still ends with exit code 1.
     var isFailure: Bool { get }
+    /// For a result that has other exit codes than 0 and 1.
+    var exitStatus: Int32 { get }
 }
 
 extension CommandResult {
     package var isFailure: Bool { false }
+    package var exitStatus: Int32 { isFailure ? 1 : 0 }
 }
 
 /// The cluster's answer to a change, which may have been in effect already.
@@ -42,7 +45,7 @@ package struct OutputFormat: ParsableArguments {
 
     package func print(_ result: some CommandResult) throws {
         Swift.print(json ? String(decoding: try JSONDocument.encode(result), as: UTF8.self) : result.text)
-        if result.isFailure { throw ExitCode(1) }
+        if result.exitStatus != 0 { throw ExitCode(result.exitStatus) }
     }
 }
 

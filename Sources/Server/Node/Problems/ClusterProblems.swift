@@ -22,7 +22,7 @@ struct ClusterProblems: NodePart {
         if state.registry.observing.isOn {
             found.append(.init(.observing, "the cluster only observes, and approves every payment"))
         }
-        found += [silence(in: state), backup(in: state)].compactMap(\.self)
+        found += [silence(in: state), model(in: state), backup(in: state)].compactMap(\.self)
         let lag = retentionLagSeconds
         if lag > Self.toleratedRetentionLagSeconds {
             found.append(.init(.retention, "retention is \(Words.duration(lag)) behind"))
@@ -63,6 +63,12 @@ struct ClusterProblems: NodePart {
         return silence.unusualSeconds.map {
             .init(.noPayments, "payments have stopped: none has come for \(Words.duration($0))")
         }
+    }
+
+    private func model(in state: ControlState) -> ClusterStatus.Problem? {
+        // A node that has applied nothing does not know.
+        guard state.isCurrent, state.registry.activeModel == nil else { return nil }
+        return .init(.noModel, "no model is active, so the rules decide alone")
     }
 
     private func backup(in state: ControlState) -> ClusterStatus.Problem? {
