@@ -30,6 +30,7 @@ struct BenchBudgetCommand: AsyncParsableCommand {
 
     func run() async throws {
         let cluster = try throughput.cluster.client()
+        if !watch { try await throughput.madeUp.refuseUsedCluster(throughput.cluster) }
         warnIfUnoptimised(nodes: await cluster.reports())
         let meter = try await BudgetMeter(cluster, try throughput.databases())
         var loads: [BudgetResult.Load] = []

@@ -21,6 +21,7 @@ struct BenchCheckoutCommand: AsyncParsableCommand {
             """)
 
     @OptionGroup var cluster: ClusterOptions
+    @OptionGroup var madeUp: MadeUpPayments
 
     @Option(name: .long, parsing: .upToNextOption, help: ArgumentHelp("Checkouts a second.", valueName: "number"))
     var rate = [200]
@@ -50,6 +51,7 @@ struct BenchCheckoutCommand: AsyncParsableCommand {
 
     func run() async throws {
         warnIfUnoptimised(nodes: await (try cluster.client()).reports())
+        try await madeUp.refuseUsedCluster(cluster)
         let phases = zip(rate, seconds).map(CheckoutSchedule.Phase.init)
         let load = CheckoutLoad(try cluster.ingestClient(), phases: phases, customers: customers, isBare: bare)
         try format.print(try await load.run(connections: connections))

@@ -17,6 +17,7 @@ package struct BenchCommand: AsyncParsableCommand {
 /// The options that `bench ingest`, `bench stream` and `bench budget` share.
 package struct ThroughputOptions: ParsableArguments {
     @OptionGroup package var cluster: ClusterOptions
+    @OptionGroup package var madeUp: MadeUpPayments
 
     @Option(
         name: .long,

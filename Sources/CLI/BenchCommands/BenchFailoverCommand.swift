@@ -22,6 +22,7 @@ struct BenchFailoverCommand: AsyncParsableCommand {
             """)
 
     @OptionGroup var cluster: ClusterOptions
+    @OptionGroup var madeUp: MadeUpPayments
 
     @Option(name: .long, help: ArgumentHelp("How often to kill the leader.", valueName: "number"))
     var rounds = 20
@@ -53,6 +54,7 @@ struct BenchFailoverCommand: AsyncParsableCommand {
         guard cluster.endpoints.count >= 3 else {
             throw ValidationError("A cluster that survives its leader has three nodes or more; name all of them.")
         }
+        try await madeUp.refuseUsedCluster(self.cluster)
         let ingest = try self.cluster.ingestClient()
         let prober = try await ingest.client.run {
             var samples = SampleTransactions()

@@ -50,6 +50,7 @@ struct BenchIngestCommand: AsyncParsableCommand {
     func run() async throws {
         if printRules { return print(SampleFields.rules, terminator: "") }
         let cluster = try throughput.cluster.client()
+        try await throughput.madeUp.refuseUsedCluster(throughput.cluster)
         warnIfUnoptimised(nodes: await cluster.reports())
         let load = IngestLoad(cluster: try throughput.cluster.ingestClient(), hasFields: fields)
         let databases = try throughput.databases()

@@ -41,6 +41,7 @@ package struct BenchStreamCommand: AsyncParsableCommand {
 
     package func run() async throws {
         let cluster = try throughput.cluster.client()
+        try await throughput.madeUp.refuseUsedCluster(throughput.cluster)
         warnIfUnoptimised(nodes: await cluster.reports())
         let load = IngestLoad(cluster: try throughput.cluster.ingestClient())
         let databases = try throughput.databases()

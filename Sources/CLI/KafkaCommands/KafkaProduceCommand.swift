@@ -59,6 +59,7 @@ package struct KafkaProduceCommand: AsyncParsableCommand {
     package var window: Int?
 
     @OptionGroup package var cluster: ClusterOptions
+    @OptionGroup package var madeUp: MadeUpPayments
     @OptionGroup package var format: OutputFormat
 
     package init() {}
@@ -73,6 +74,7 @@ package struct KafkaProduceCommand: AsyncParsableCommand {
 
     package func run() async throws {
         let connection = try kafka.connection()
+        try await madeUp.refuseUsedCluster(cluster)
         let topic = KafkaOptions.topic(topic)
         let signals = await UnixSignalsSequence(trapping: .sigterm, .sigint)
         var limits = StreamProduction.Limits(records: records, recordsPerSecond: rate > 0 ? rate : nil)

@@ -109,10 +109,10 @@ public final class CheckoutTokens: Sendable {
 
     private func add(_ use: ExpiringToken, to state: inout State) {
         state.expiring[use.token.subject] = use
-            guard state.expiring.count > Self.maximumSubjects,
-                let last = state.expiring.values.max(by: { $0.token.validUntilSeconds < $1.token.validUntilSeconds })
-            else { return }
-            state.expiring[last.token.subject] = nil
+        guard state.expiring.count > Self.maximumSubjects,
+            let last = state.expiring.values.max(by: { $0.token.validUntilSeconds < $1.token.validUntilSeconds })
+        else { return }
+        state.expiring[last.token.subject] = nil
     }
 
     /// - Parameter payments: as in `countRefusal`.
@@ -132,7 +132,8 @@ public final class CheckoutTokens: Sendable {
                 problems.append(ClusterStatus.Problem(.tokenRefused, detail))
             }
         }
-        for (subject, use) in state.expiring.sorted(by: { $0.key < $1.key }) where use.isAnnounced && !isRevoked(use.token) {
+        for (subject, use) in state.expiring.sorted(by: { $0.key < $1.key })
+        where use.isAnnounced && !isRevoked(use.token) {
             guard use.token.validUntilSeconds > nowSeconds else { continue }
             let left = Words.duration(use.token.validUntilSeconds - nowSeconds)
             let detail = "the token with which \(subject.debugDescription) posts payments expires in \(left)"

@@ -57,8 +57,6 @@ package enum AdministrationFailure: Error, Sendable, Equatable, CustomStringConv
     package var description: String {
         switch self {
         case .refused(_, _, "invalid-rules", let text): text
-        case .refused(_, _, ConflictCode.confirmationNeeded.rawValue, let text):
-            text.replacing(ConflictCode.confirmationNeeded.advice, with: "if it is meant, repeat the command with --yes.")
         case .refused(let node, let status, "unavailable", let text) where text.contains("Kafka"):
             "\(node) refused: \(text) (\(status) unavailable)\nRun this again when the brokers are back."
         case .refused(let node, let status, let code, let text):
@@ -126,6 +124,7 @@ package enum AdministrationFailure: Error, Sendable, Equatable, CustomStringConv
         case "suggestions-under-way": "Wait for it with `redoubt rules suggest --show`, or end it with --cancel."
         case "undo-under-way": "Wait until `redoubt imports list` shows no undo, then repeat this."
         case "backtest-under-way": "Wait for it, or end it: `redoubt rules backtest --cancel ID`."
+        case "confirmation-needed": "To confirm the change, run this again with --yes."
         case "precondition-failed": "Look at it again, and run this again if it is still right."
         case "upgrade-under-way": "Restart these nodes with the new program, then run this again."
         case "upgrade-not-finished":

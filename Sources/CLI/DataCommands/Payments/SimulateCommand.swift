@@ -60,6 +60,7 @@ struct SimulateCommand: AsyncParsableCommand {
     var postsToCluster = false
 
     @OptionGroup var cluster: ClusterOptions
+    @OptionGroup var madeUp: MadeUpPayments
 
     @OptionGroup var posting: PostingOptions
     @OptionGroup var format: OutputFormat
@@ -121,6 +122,7 @@ struct SimulateCommand: AsyncParsableCommand {
     private func post(_ options: GeneratorOptions) async throws {
         // Labels need another role than payments.
         let (ingest, analyst) = (try cluster.ingestClient(), try cluster.client())
+        try await madeUp.refuseUsedCluster(cluster)
         guard options.attacks.isEmpty else {
             var attacks = SimulatedAttacks(options, days: days, ingest: ingest, analyst: analyst, posting)
             let report = try await attacks.perform()

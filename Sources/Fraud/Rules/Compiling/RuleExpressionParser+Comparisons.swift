@@ -64,7 +64,8 @@ extension RuleExpressionParser {
         if case .sign(let next) = peek.kind, Self.comparisons[next] != nil {
             throw ExpressionError(peek.offset, "a comparison cannot go on: write a < b and b < c")
         }
-        return Operand(type: .boolean, offset: left.offset, namesCurrency: left.type == .currency && operation == .equal)
+        return Operand(
+            type: .boolean, offset: left.offset, namesCurrency: left.type == .currency && operation == .equal)
     }
 
     /// Refuses a limit that a count or a time with a ceiling can't be held against.

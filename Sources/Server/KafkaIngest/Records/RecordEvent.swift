@@ -53,7 +53,8 @@ extension RecordEvent {
         self = .payment(prefixed)
     }
 
-    private static func payment(_ row: PaymentRow, hasTime: Bool, now: Int64, _ intake: () -> Intake) throws(RecordFault)
+    private static func payment(_ row: PaymentRow, hasTime: Bool, now: Int64, _ intake: () -> Intake)
+        throws(RecordFault)
         -> SubmittedTransaction
     {
         var payment = Transaction(amount: .noMoney, occurredAtMicroseconds: row.microseconds)

@@ -83,7 +83,8 @@ public struct AllowanceService: LedgerService {
             let action: ApprovalAction = request.author == author.name ? .withdraw : .reject
             // A request that was approved meanwhile has made an entry, which ends below.
             _ = try await coordinator.change(
-                AccessChange.close(request: request.id, action, note: "the allowance was ended"), by: Author(author.name))
+                AccessChange.close(request: request.id, action, note: "the allowance was ended"),
+                by: Author(author.name))
         }
         var receipt = try await coordinator.registry.change(.endAllowances(keys), author: author)
         if !requests.isEmpty { receipt.changed = true }

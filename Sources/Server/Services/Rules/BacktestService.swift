@@ -211,7 +211,7 @@ public final class BacktestService: LedgerService {
                     judgeOfTheTime.charge(&budgets, for: moment, replay.registry)
                     return moment.transaction.ruling
                 }
-                if replay.registry.version < .v0_5 { decidedOtherwise += 1 }
+                if !replay.registry.version.isSupported { decidedOtherwise += 1 }
                 if time < lastErasure { beforeErasure += 1 }
                 judge.adopt(replay.registry)
                 judge.stage(moment.event, moment.observation, history: moment.history)

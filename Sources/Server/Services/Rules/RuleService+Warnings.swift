@@ -7,7 +7,9 @@ extension RuleService {
     /// What activating these rules would mean. Throws if they declare a list with another kind than it has. Without a majority it compares with the rules that this node knows.
     ///
     /// - Parameter program: compiled with warnings, and with the cluster's placeholders.
-    public func findings(in program: RuleProgram) async throws(BackendError) -> (warnings: [RuleWarning], removed: [String]) {
+    public func findings(in program: RuleProgram) async throws(BackendError) -> (
+        warnings: [RuleWarning], removed: [String]
+    ) {
         let registry = await latestRegistry()
         let errors = program.kindErrors(with: registry.valueLists)
         guard errors.isEmpty else { throw .invalidRules(errors.map { InputFault(line: $0.line, detail: $0.reason) }) }

@@ -57,7 +57,8 @@ struct StreamFlood: Sendable {
         // Mock brokers forget what is older than 5 MB, so the producer stays close to the ledger.
         command = try ClientCommand(
             [
-                "kafka", "produce", "--records", "\(perSecond * seconds)", "--rate", "\(perSecond)", "--with-ids",
+                "kafka", "produce", "--yes", "--records", "\(perSecond * seconds)", "--rate", "\(perSecond)",
+                "--with-ids",
                 "--seed", "\(seed)", "--poison-every", "1000", "--window", "20000", "--acked-file", acknowledged,
             ], in: cluster)
     }

@@ -94,19 +94,21 @@ struct ClientOperation: Sendable {
 
     // MARK: Objects that are no payments
 
-    /// These changes test the order of the log, and must be made also while no PostgreSQL can try them.
-    private static let confirmation = [ChangeTrial.confirmationHeader.lowercased(): "true"]
+    /// The suite means each of its changes, which must be made also while no PostgreSQL can try them.
+    static let confirmation = [ChangeTrial.confirmationHeader.lowercased(): "true"]
 
     static func replaceList(_ name: String, by entry: String, number: Int) -> ClientOperation {
         ClientOperation(
             number: number, kind: .list, method: "PUT", path: "/lists/\(name)",
-            body: #"{"kind":"user","entries":["\#(entry)"]}"#, fields: confirmation, object: "list \(name)", value: entry)
+            body: #"{"kind":"user","entries":["\#(entry)"]}"#, fields: confirmation, object: "list \(name)",
+            value: entry)
     }
 
     static func replaceRules(_ text: String, expecting version: Int, number: Int) -> ClientOperation {
         ClientOperation(
             number: number, kind: .rules, method: "PUT", path: "/rules", body: text, contentType: "application/yaml",
-            fields: confirmation.merging(["if-match": "\"\(version)\""]) { $1 }, object: "rules", value: "\(version + 1)", expected: "\(version)")
+            fields: confirmation.merging(["if-match": "\"\(version)\""]) { $1 }, object: "rules",
+            value: "\(version + 1)", expected: "\(version)")
     }
 
     static func review(_ alert: String, expecting revision: Int, number: Int) -> ClientOperation {
