@@ -52,6 +52,11 @@ package struct NamespaceNetwork: ClusterNetwork {
             try await ip(space, "addr", "add", "\(address(place))/24", "dev", "eth0")
             try await ip(space, "link", "set", "lo", "up")
             try await ip(space, "link", "set", "eth0", "up")
+            // A restored cluster's PostgreSQLs listen there, and an outgoing connection could have taken their ports.
+            try await SystemCommand.run([
+                "ip", "netns", "exec", space, "sh", "-c",
+                "echo 54330-54349 >/proc/sys/net/ipv4/ip_local_reserved_ports",
+            ])
         }
     }
 
