@@ -91,32 +91,32 @@ struct RuleCompiler {
     func faults(of rule: RuleDocument.Rule, in document: RuleDocument) -> [RuleError] {
         let broken = document.counters.filter { scope.counters[$0.name] == nil }.map { "counters.\($0.name)" }
         func isJudged(_ text: String) -> Bool { !(document.unreadable + broken).contains { text.contains($0) } }
-        var faults: [RuleError] = []
-        do throws(RuleError) {
-            var compiler = self
-            if isJudged(rule.when.text) { _ = try compiler.compileCondition(rule.when) }
-        } catch {
-            faults.append(error)
-        }
-        do throws(RuleError) {
-            var compiler = self
-            var readsModel = false
-            if let reason = rule.reason, isJudged(reason.text) { _ = try compiler.compileReason(rule, &readsModel) }
-        } catch {
-            faults.append(error)
-        }
-        return faults
+        let hasJudgedReason = rule.reason.map { isJudged($0.text) } ?? false
+        return [
+            isJudged(rule.when.text) ? fault(inConditionOf: rule) : nil,
+            hasJudgedReason ? fault(inReasonOf: rule) : nil,
+        ].compactMap(\.self)
     }
 
-    func canCompileCondition(of rule: RuleDocument.Rule) -> Bool {
+    func fault(inConditionOf rule: RuleDocument.Rule) -> RuleError? {
         var compiler = self
-        return (try? compiler.compileCondition(rule.when)) != nil
+        do {
+            _ = try compiler.compileCondition(rule.when)
+            return nil
+        } catch {
+            return error
+        }
     }
 
-    func canCompileReason(of rule: RuleDocument.Rule) -> Bool {
+    func fault(inReasonOf rule: RuleDocument.Rule) -> RuleError? {
         var compiler = self
         var readsModel = false
-        return (try? compiler.compileReason(rule, &readsModel)) != nil
+        do {
+            _ = try compiler.compileReason(rule, &readsModel)
+            return nil
+        } catch {
+            return error
+        }
     }
 
     private mutating func compileCondition(_ when: RuleDocument.Scalar) throws(RuleError) -> Bool {

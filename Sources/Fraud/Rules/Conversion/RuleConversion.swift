@@ -40,7 +40,8 @@ package struct RuleConversion {
 
     private static func mayNeedChange(_ text: String) -> Bool {
         guard let document = try? RuleDocument(yaml: text, source: source) else { return false }
-        return document.language == .first || text.contains("amounts.euro") || !blockListsBelowTrust(in: document).isEmpty
+        return document.language == .first || text.contains("amounts.euro")
+            || !blockListsBelowTrust(in: document).isEmpty
             || document.counters.contains { $0.entries["capacity"] != nil }
     }
 
@@ -127,8 +128,8 @@ package struct RuleConversion {
         }
         let compiler = RuleCompiler(document)
         for (index, rule) in document.rules.enumerated() {
-            if !compiler.canCompileCondition(of: rule) { set("when", to: bare(rule.when.text[...]), inRule: index) }
-            guard let reason = rule.reason, !compiler.canCompileReason(of: rule) else { continue }
+            if compiler.fault(inConditionOf: rule) != nil { set("when", to: bare(rule.when.text[...]), inRule: index) }
+            guard let reason = rule.reason, compiler.fault(inReasonOf: rule) != nil else { continue }
             set("reason", to: reason.text.replacing(/\{[^}]*\}/) { bare($0.output) }, inRule: index)
         }
     }
