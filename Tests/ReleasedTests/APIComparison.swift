@@ -77,7 +77,7 @@ struct APIComparison {
             for (header, _) in response?["headers"].entries ?? [] {
                 expect(found["headers"]?[header] != nil, "\(place): the header \(header) is gone")
             }
-            compareContents(response, found, place, .response, added: Set(parameters.keys).subtracting(known.keys))
+            compareContents(response, found, place, .response)
         }
     }
 
@@ -87,17 +87,13 @@ struct APIComparison {
         return Dictionary(found.map { ("\($0["in"].text) \($0["name"].text)", $0) }) { first, _ in first }
     }
 
-    /// - Parameter added: new parameters. An earlier client never gets a form that is marked `x-only-with` one of them.
-    private mutating func compareContents(
-        _ before: Node?, _ now: Node?, _ place: String, _ direction: Direction, added: Set<String> = []
-    ) {
+    private mutating func compareContents(_ before: Node?, _ now: Node?, _ place: String, _ direction: Direction) {
         for (type, content) in before?["content"].entries ?? [] {
             guard let found = now?["content"]?[type] else {
                 losses.append("\(place): \(type) is gone")
                 continue
             }
-            let forms = found["schema"]?["oneOf"]?.array().filter { !added.contains($0["x-only-with"].text) } ?? []
-            compareSchemas(content["schema"], forms.count == 1 ? forms[0] : found["schema"], place, direction)
+            compareSchemas(content["schema"], found["schema"], place, direction)
         }
     }
 

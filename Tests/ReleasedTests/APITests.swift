@@ -52,25 +52,6 @@ import Testing
         #expect(losses.contains("paths /nowhere was never there"))
     }
 
-    @Test func `may answer in another form only to a new parameter`() throws {
-        func api(parameters: String, answer: String) -> String {
-            """
-            paths:
-              /orders:
-                post:
-                  parameters: [\(parameters)]
-                  responses: { "200": { content: { application/json: { schema: \(answer) } } } }
-            """
-        }
-        let dryRun = "{ name: dry_run, in: query }"
-        let receipt = "{ type: object, required: [id] }"
-        let both = "{ oneOf: [\(receipt), { type: object, x-only-with: query dry_run }] }"
-        let later = api(parameters: dryRun, answer: both)
-        #expect(try APIComparison(from: api(parameters: "", answer: receipt), to: later).losses == [])
-        let losses = try APIComparison(from: api(parameters: dryRun, answer: receipt), to: later).losses
-        #expect(losses == ["POST /orders: 200 may lack a field"])
-    }
-
     @Test func `may get more`() throws {
         let more = released.replacing("  /rules/history:", with: "  /rules/new: {}\n  /rules/history:")
             .replacing("maxItems: 10000", with: "maxItems: 20000")
