@@ -1735,7 +1735,7 @@ paths:
               additionalProperties: false
               required: [field]
               properties:
-                field: { type: string, description: "user_id, merchant_id, device_id, ip, country, reference, provider_reference, fields, or fields.NAME." }
+                field: { type: string, description: "user_id, merchant_id, device_id, ip, country, reference, provider_reference, shared_details, fields, or fields.NAME." }
                 reset: { type: boolean, description: The field first gets the values of a new cluster. }
                 add: { type: array, maxItems: 256, items: { type: [string, integer], minLength: 1, maxLength: 128 } }
                 remove: { type: array, maxItems: 256, items: { type: [string, integer], minLength: 1, maxLength: 128 } }

@@ -19,7 +19,10 @@ struct PlaceholdersCommand: AsyncParsableCommand {
         ], defaultSubcommand: PlaceholdersShowCommand.self)
 
     fileprivate static var fieldHelp: ArgumentHelp {
-        "user_id, merchant_id, device_id, ip, country, reference, provider_reference, fields, or fields.NAME."
+        """
+        user_id, merchant_id, device_id, ip, country, reference, provider_reference, shared_details, fields, or \
+        fields.NAME.
+        """
     }
 }
 
