@@ -16,7 +16,7 @@ import time
 from collections.abc import Callable
 from contextlib import closing
 
-from load import CUSTOMERS, MERCHANTS, Connection, fill, quantile, steady_load
+from load import CUSTOMERS, MERCHANTS, Connection, fill, parse_and_check_cluster, quantile, steady_load
 
 WATCHED = MERCHANTS // 50
 NEW_ALERT_LIMIT_MILLISECONDS = 1_000
@@ -105,10 +105,10 @@ def main() -> None:
     parser.add_argument("--payments", type=int, default=5_000_000, help="to post first")
     parser.add_argument("--rate", type=int, default=500, help="payments a second during the measurement")
     parser.add_argument("--rounds", type=int, default=100)
-    options = parser.parse_args()
+    options = parse_and_check_cluster(parser)
 
     watched = {"kind": "merchant", "entries": [f"shop {number}" for number in range(WATCHED)]}
-    Connection().ask("PUT", "/lists/watched_merchants", json.dumps(watched))
+    Connection().ask("PUT", "/lists/watched_merchants", json.dumps(watched), confirms=True)
     fill(options.payments)
     card_test()
     node = Connection()

@@ -9,7 +9,7 @@ import argparse
 import statistics
 import time
 
-from load import Connection, fill, quantile, steady_load, wait_until_applied
+from load import Connection, fill, parse_and_check_cluster, quantile, steady_load, wait_until_applied
 
 # With the default of backup.log_seconds.
 SHIPPING_LIMIT_SECONDS = 10
@@ -33,7 +33,7 @@ def main() -> None:
     parser.add_argument("--payments", type=int, default=1_000_000, help="to post first")
     parser.add_argument("--rate", type=int, default=200, help="payments a second during the measurement")
     parser.add_argument("--rounds", type=int, default=5)
-    options = parser.parse_args()
+    options = parse_and_check_cluster(parser)
 
     fill(options.payments)
     node = Connection()

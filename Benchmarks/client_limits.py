@@ -18,7 +18,7 @@ import time
 from concurrent.futures import ProcessPoolExecutor
 from contextlib import ExitStack
 
-from load import Connection, median_ratio, payment, quantile, steady_load
+from load import Connection, median_ratio, parse_and_check_cluster, payment, quantile, steady_load
 
 IDLE_CONNECTIONS = 1_024
 HEALTH_LIMIT_MILLISECONDS = 100
@@ -59,7 +59,7 @@ def main() -> None:
     parser.add_argument("--rate", type=int, default=300, help="single payments a second of the others")
     parser.add_argument("--seconds", type=int, default=3, help="of a turn")
     parser.add_argument("--rounds", type=int, default=40)
-    options = parser.parse_args()
+    options = parse_and_check_cluster(parser)
 
     turns: dict[int, list[tuple[float, float, int, int]]] = {1: [], 10: []}
     with ProcessPoolExecutor(3, multiprocessing.get_context("spawn")) as pool, steady_load(options.rate) as others:

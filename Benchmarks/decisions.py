@@ -21,7 +21,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
 from pathlib import Path
 
-from load import Connection, payment, quantile
+from load import Connection, parse_and_check_cluster, payment, quantile
 from open_loop import Server, latencies, post
 from turns import comparison, order, positive
 
@@ -85,7 +85,7 @@ def main() -> None:
     parser.add_argument("--to", choices=["leader", "followers", "all"], default="leader")
     parser.add_argument("--etcd", default="etcd", help="the program")
     parser.add_argument("--folder", default="/var/tmp", help="for etcd's data; choose the nodes' disk")
-    options = parser.parse_args()
+    options = parse_and_check_cluster(parser)
     if not shutil.which(options.etcd):
         parser.error(f"{options.etcd} was not found; install etcd-server, or pass --etcd")
     trust = ssl.create_default_context(cafile=os.environ["REDOUBT_CACERT"])

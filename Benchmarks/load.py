@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import argparse
 import json
 import multiprocessing
 import os
@@ -36,10 +37,11 @@ class Connection:
         self._answers = self._socket.makefile("rb")
         self._token = os.environ[token]
 
-    def ask_once(self, method: str, path: str, body: str = "") -> tuple[int, bytes]:
+    def ask_once(self, method: str, path: str, body: str = "", confirms: bool = False) -> tuple[int, bytes]:
         kind = "application/x-ndjson" if path.endswith("/batch") else "application/json"
+        confirmation = "Redoubt-Confirm: true\r\n" if confirms else ""
         request = (
-            f"{method} {path} HTTP/1.1\r\nHost: {self._host}\r\nAuthorization: Bearer {self._token}\r\n"
+            f"{method} {path} HTTP/1.1\r\nHost: {self._host}\r\nAuthorization: Bearer {self._token}\r\n{confirmation}"
             f"Content-Type: {kind}\r\nContent-Length: {len(body)}\r\n\r\n{body}"
         ).encode("ascii")
         self._socket.sendall(request)
@@ -49,16 +51,25 @@ class Connection:
                 length = int(line.partition(b":")[2])
         return status, self._answers.read(length)
 
-    def ask(self, method: str, path: str, body: str = "") -> Any:
+    def ask(self, method: str, path: str, body: str = "", confirms: bool = False) -> Any:
         """Waits while the node is busy. Any other refusal is an error."""
         for _ in range(300):
-            status, answer = self.ask_once(method, path, body)
+            status, answer = self.ask_once(method, path, body, confirms)
             if status < 300:
                 return json.loads(answer or "null")
             if status not in (429, 503):
                 break
             time.sleep(0.2)
         raise RuntimeError(f"{method} {path}: {status} {answer.decode()}")
+
+
+def parse_and_check_cluster(parser: argparse.ArgumentParser) -> argparse.Namespace:
+    """For a benchmark that posts to the cluster of REDOUBT_URLS. It ends here if that cluster has payments."""
+    parser.add_argument("--yes", action="store_true", help="run although the cluster has payments")
+    options = parser.parse_args()
+    if not options.yes and Connection().ask("GET", "/transactions?limit=1")["transactions"]:
+        raise SystemExit("The cluster has payments, and made-up ones can't be taken back. If none is real, add --yes.")
+    return options
 
 
 def payment(seconds: float) -> str:

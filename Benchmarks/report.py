@@ -43,7 +43,7 @@ def rules() -> str:
     """Forty rules give points to one payment in 100 each. Five review and five block, each about one in 400."""
     lines = ["version: 2", "rules:"]
     for number in range(50):
-        condition = f'merchant_name == "shop {number}"' + (" and amount > 42" if number < 10 else "")
+        condition = f'merchant_name == "shop {number}"' + (" and amount > 42 EUR" if number < 10 else "")
         effect = "decision: block" if number < 5 else "decision: review" if number < 10 else "points: 0.05"
         lines.append(f"  - {{id: rule_{number}, when: '{condition}', {effect}}}")
     return "\n".join(lines)

@@ -12,7 +12,7 @@ import subprocess
 import threading
 import time
 
-from load import Connection, payment
+from load import Connection, parse_and_check_cluster, payment
 
 LANES = 3
 BATCH = 2_000
@@ -57,14 +57,14 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--seconds", type=int, default=12, help="of a turn")
-    options = parser.parse_args()
+    options = parse_and_check_cluster(parser)
 
     node, flood = Connection(), Flood()
     figures: dict[str, list[float]] = {"stored alone": [], "stored beside retention": [], "deleted": []}
     try:
         for _ in range(options.rounds):
             figures["stored alone"].append(flood.rates(options.seconds)[0])
-            node.ask("PUT", "/retention", '{"days":30}')
+            node.ask("PUT", "/retention", '{"days":30}', confirms=True)
             stored, deleted = flood.rates(options.seconds)
             node.ask("DELETE", "/retention")
             figures["stored beside retention"].append(stored)

@@ -10,7 +10,7 @@ import statistics
 import time
 from collections.abc import Callable
 
-from load import Connection, steady_load
+from load import Connection, parse_and_check_cluster, steady_load
 
 
 def is_refused(node: Connection) -> bool:
@@ -36,7 +36,7 @@ def main() -> None:
     parser.add_argument("token", help="a token that is revoked and lifted again; not that of the payments")
     parser.add_argument("--rate", type=int, default=200, help="payments a second during the measurement")
     parser.add_argument("--rounds", type=int, default=50)
-    options = parser.parse_args()
+    options = parse_and_check_cluster(parser)
 
     os.environ["REDOUBT_REVOKED_TOKEN"] = options.token
     numbers = range(len(os.environ["REDOUBT_URLS"].split()))

@@ -112,7 +112,7 @@ class ShopCluster(Shop):
 
     def bench(self, *words: object) -> Any:
         """Failed requests are part of the result."""
-        command = [str(word) for word in (PROGRAM, "bench", *words, "--json")]
+        command = [str(word) for word in (PROGRAM, "bench", *words, "--yes", "--json")]
         done = subprocess.run(command, env=self.environment, text=True, capture_output=True)
         result = json.loads(done.stdout or "{}")
         if "errors" not in result:
