@@ -10,7 +10,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from clusters import Cluster
+from clusters import CONFIRMED, Cluster
 from journal import step
 from programs import PROGRAM, REPOSITORY, runs
 from waiting import Value, eventually
@@ -49,7 +49,15 @@ class WatchedCluster(Cluster):
         assert done.returncode in (0, 1), f"{command} ended with {done.returncode}: {output}"
         return done.returncode == 0, output
 
-    def call(self, method: str, path: str, body: object = None, node: int | None = None, status: int = 0) -> Any:
+    def call(
+        self,
+        method: str,
+        path: str,
+        body: object = None,
+        node: int | None = None,
+        status: int = 0,
+        confirms: bool = False,
+    ) -> Any:
         """Sends a text as YAML and a list as NDJSON. The answer must be a success, or have the given status.
 
         It repeats a request only after a 503, as the API asks of clients, and prints that as a step.
@@ -60,7 +68,7 @@ class WatchedCluster(Cluster):
             kind, text = "x-ndjson", "\n".join(map(json.dumps, body))
         else:
             kind, text = "json", "" if body is None else json.dumps(body)
-        headers = {"Content-Type": f"application/{kind}"}
+        headers = {"Content-Type": f"application/{kind}"} | (CONFIRMED if confirms else {})
         if method != "GET":
             headers["Idempotency-Key"] = uuid.uuid4().hex
         asked = node or min(self.running)

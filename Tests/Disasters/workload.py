@@ -29,7 +29,7 @@ rules:
     when: kind == login
     decision: challenge
     reason: "{counters.uses} {counters.declines} {counters.frauds}"
-  - {id: large, when: amount > 180, decision: review}
+  - {id: large, when: amount > 180 EUR, decision: review}
 """
 
 
@@ -149,7 +149,7 @@ class Workload:
         customers = [*sorted(self.model.held), self._customer_without_hold()]
         self._post([self._payment(customer, self._chance, is_expired=True) for customer in customers])
         days = self._chance.choice([days for days in range(30, 90) if days != self.model.retention_days])
-        self.cluster.call("PUT", "/retention", {"days": days})
+        self.cluster.call("PUT", "/retention", {"days": days}, confirms=True)
         self.model.retention_days = days
         expired = self.model.expire()
 

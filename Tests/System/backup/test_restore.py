@@ -164,7 +164,7 @@ class Restores(ClusterTest):
         old.redoubt("kafka", "produce", "--records", 300)
         eventually("the first records", lambda: old.stored() == 300)
         index = old.digest()[0]
-        old.redoubt("kafka", "produce", "--records", 200)
+        old.redoubt("kafka", "produce", "--records", 200, "--yes")
         old.wait_for("log", index)
 
         new = self.cluster(deliveries=deliveries)

@@ -93,7 +93,7 @@ class TestServices(unittest.TestCase):
         self.check_producers()
         query = "curl -sS localhost:9090/api/v1/query -d 'query=sum(redoubt_is_ready) == 3'"
         eventually("three nodes in Prometheus", lambda: json.loads(self.follow(query))["data"]["result"])
-        self.follow("docker compose run --rm operator model rollback --rules-alone")
+        self.follow("docker compose run --rm operator model rollback --rules-alone --yes")
         self.assertNotIn("certificates were read again", self.project.containers["node-1"].log)
 
         self.follow("docker compose stop")
@@ -105,7 +105,7 @@ class TestServices(unittest.TestCase):
 
     def check_producers(self) -> None:
         self.follow(*commands("Producers outside"))
-        self.follow("docker compose run --rm operator kafka produce --records 10")
+        self.follow("docker compose run --rm operator kafka produce --records 10 --yes")
         count = "docker compose exec postgres-1 psql -U redoubt_reader redoubt -Atc 'SELECT count(*) FROM transactions'"
         eventually("the payments from Kafka", lambda: int(self.follow(count)) == 111)
         names = self.follow("openssl x509 -in .redoubt/compose/producer.pem -noout -ext subjectAltName")

@@ -38,7 +38,7 @@ class Counters(ClusterTest):
         cluster.ask("POST", "/transactions/order-1/outcome", '{"outcome": "declined"}')
         for number in (2, 3):
             cluster.ask("POST", f"/transactions/order-{number}/label", '{"label": "fraud"}')
-        self.assertEqual(cluster.request("PUT", "/rules", RULES, {"Content-Type": "application/yaml"})[0], 200)
+        cluster.ask("PUT", "/rules", json.dumps({"rules": RULES}), confirms=True)
         # These come before the counters have their payments.
         cluster.ask("POST", "/transactions/order-3/label", '{"label": "legitimate"}')
         cluster.ask("POST", "/transactions/order-4/outcome", '{"outcome": "declined"}')
@@ -71,7 +71,7 @@ class Counters(ClusterTest):
         own = re.findall(r'redoubt_rule_hits{mode="shadow",rule="watched"} (\d+)', metrics)
         self.assertIn(sum(map(int, own)), range(3, 7), "only the node that scores a payment counts it")
         rules = self.folder / "large.yaml"
-        rules.write_text(RULES + "  - {id: large, when: amount > 500, decision: block}\n")
+        rules.write_text(RULES + "  - {id: large, when: amount > 500 USD, decision: block}\n")
         run = cluster.redoubt("rules", "backtest", rules, "--node", 1)
         group = next(one for one in run["report"]["impact"]["groups"] if one["id"] == "large.fired")
         money = [group[label]["amounts"]["USD"] for label in ("fraud", "legitimate", "unlabelled")]
@@ -95,7 +95,7 @@ class Counters(ClusterTest):
         """Ten old days come after today's payments in the log."""
         self.assertIn("Too few", cluster.redoubt("rules", "suggest")["reason"])
         rules = "fields: {gift: boolean}\nrules: [{id: all, when: amount > 0, decision: approve}] # kept"
-        cluster.ask("PUT", "/rules", json.dumps({"rules": rules}))
+        cluster.ask("PUT", "/rules", json.dumps({"rules": rules}), confirms=True)
         old = [
             json.loads(payment(2000 + n))
             | {"transaction_id": f"txn_01HZZZZZZZ{n:016}", "user_id": f"old-{n}", "fields": {"gift": n % 10 == 0}}

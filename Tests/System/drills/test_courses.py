@@ -14,8 +14,8 @@ counters:
   on_device: {by: device, within: 1h}
 rules:
   - {id: new_device, when: device_is_new, decision: block}
-  - {id: huge, when: amount >= 900, decision: block}
-  - {id: large, when: amount >= 100, decision: review}
+  - {id: huge, when: amount >= 900 EUR, decision: block}
+  - {id: large, when: amount >= 100 EUR, decision: review}
   - {id: abroad, when: country == BR, decision: challenge}
   - {id: busy_device, when: counters.on_device >= 5, decision: review}
 """

@@ -16,7 +16,7 @@ class Detection(SharedClusterTest):
 
     def setUp(self):
         super().setUp()
-        self.nodes.redoubt("model", "push", REPOSITORY / "cluster/models/default.model", "--activate")
+        self.nodes.redoubt("model", "push", REPOSITORY / "cluster/models/default.model", "--activate", "--yes")
 
     def pay(self, node, user, merchant, minute, amount=30, path="/transactions"):
         """Returns the id, and the judgement."""
@@ -67,13 +67,13 @@ class Detection(SharedClusterTest):
         self.nodes.redoubt("evaluate", "--life", payments, "--model", model, "--without-learning", "--scores", scores)
         rows, scored = (list(csv.DictReader(file.read_text().splitlines())) for file in (payments, scores))
         self.assertEqual([rows[int(row["line"]) - 2]["tx_id"] for row in scored], [row["tx_id"] for row in rows])
-        posted = self.nodes.redoubt(*world, "--cluster")
+        posted = self.nodes.redoubt(*world, "--cluster", "--yes")
         attack = posted["attacks"]["card_testing"]
         self.assertEqual(sum(n["payments"] for n in (attack, posted["genuine"], posted["other_frauds"])), len(rows))
         self.assertGreater(attack["stopped"], 0.8 * attack["payments"])
 
     def test_one_database_teaches_all_nodes_a_model(self):
-        posted = self.nodes.redoubt("simulate", "--days", 60, "--users", 150, "--cluster")
+        posted = self.nodes.redoubt("simulate", "--days", 60, "--users", 150, "--cluster", "--yes")
         self.assertEqual(posted["transactions"]["acknowledged"], posted["transactions"]["sent"])
         self.assertGreater(posted["labels"]["acknowledged"], 0)
         # Training reads a PostgreSQL, which applies entries a moment after they are acknowledged.

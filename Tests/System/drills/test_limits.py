@@ -38,7 +38,7 @@ class Limits(ClusterTest):
     def test_no_request_ends_a_node_and_a_crash_is_logged(self):
         cluster = self.up()
         rules = [
-            {"id": f"r{number:063}", "when": f"amount > {number}", "points": 0.001, "reason": '"' * 500}
+            {"id": f"r{number:063}", "when": f"amount > {number} EUR", "points": 0.001, "reason": '"' * 500}
             for number in range(200)
         ]
         (self.folder / "rules.yaml").write_text(json.dumps({"rules": rules}))

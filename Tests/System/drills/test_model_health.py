@@ -90,7 +90,7 @@ class ModelHealth(ClusterTest):
         nodes.script("start", leader)
         nodes.digest()
         self.assertEqual([self.health(node) for node in NODES], [health] * 3)
-        nodes.redoubt("model", "rollback", "--rules-alone")
+        nodes.redoubt("model", "rollback", "--rules-alone", "--yes")
         nodes.digest()
         self.assertNotIn("redoubt_model_input_lost", nodes.ask("GET", "/metrics"))
         self.assertEqual(nodes.metric("redoubt_model_taken_back"), 0)

@@ -7,8 +7,8 @@ import time
 import unittest
 from datetime import UTC, datetime, timedelta
 
-from clusters import ClusterTest
-from programs import PROGRAM, only_full, run
+from clusters import NOT_PROTECTED, ClusterTest
+from programs import PROGRAM, REPOSITORY, only_full, run
 from skips import NEEDS_ROOT, has_namespaces
 from waiting import eventually
 
@@ -46,11 +46,27 @@ class Status(ClusterTest):
         headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
         return self.nodes.request("POST", "/transactions", json.dumps(PAYMENT), headers)[0]
 
+    def test_the_exit_code_says_whether_payments_are_protected(self):
+        self.begin()
+        self.assertRegex(self.nodes.status(code=NOT_PROTECTED), r"\ANOT PROTECTED")
+        self.assertEqual(self.pay(self.nodes.token("shop", "ingest", "1h")), 202)
+        self.ends("no_payments")
+        self.shows("no_model", "model", "model")
+        self.shows("token_expires", '"shop" posts payments expires in', "redoubt token mint")
+        self.assertRegex(self.nodes.status(), r"\AProtected")
+        self.nodes.redoubt("model", "push", REPOSITORY / "cluster/models/default.model", "--activate")
+        self.ends("no_model")
+
+        self.nodes.redoubt("observe", "on")
+        self.assertEqual(json.loads(self.nodes.status("--json", code=NOT_PROTECTED))["verdict"], "unprotected")
+        self.nodes.script("stop", 1)
+        self.nodes.status(code=1)
+
     @only_full
     def test_one_node_becomes_fit_to_run_and_grows_to_three(self):
         self.begin()
         self.shows("no_payments", "no payment has come yet", "checkout")
-        self.assertRegex(self.nodes.run(PROGRAM, "cluster", "status"), r"\ANOT PROTECTED, with \d problems:\n- No pay")
+        self.assertRegex(self.nodes.status(code=NOT_PROTECTED), r"\ANOT PROTECTED, with \d problems:\n- No pay")
         self.nodes.pay(1)
         self.ends("no_payments")
 
@@ -97,7 +113,7 @@ class Status(ClusterTest):
         self.begin(limits={"sweep_rows_per_second": 10})
         old = PAYMENT | {"occurred_at": (datetime.now(UTC) - timedelta(days=33)).strftime("%FT%TZ")}
         self.nodes.ask("POST", "/transactions/batch", "\n".join([json.dumps(old)] * 3_000))
-        self.nodes.redoubt("retention", "set", "--days", 30)
+        self.nodes.redoubt("retention", "set", "--days", 30, "--yes")
         self.shows("retention", "3 days", "limits.sweep_rows_per_second")
         self.assertGreater(self.nodes.metric("redoubt_retention_lag_seconds"), 3 * 86_400 - 1)
         file = self.nodes.home / "node-1/node.yaml"
@@ -152,7 +168,7 @@ class Status(ClusterTest):
         eventually("the problem", lambda: "the same target" in str(self.status()["problems"]))
         file.write_text(before)
         self.nodes.script("restart", node)
-        self.assertNotIn("the same target", self.nodes.run(PROGRAM, "cluster", "status"))
+        self.assertNotIn("the same target", self.nodes.status())
 
     @only_full
     def test_payments_that_stop(self):

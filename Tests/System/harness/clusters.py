@@ -29,6 +29,10 @@ from programs import PROGRAM, REPOSITORY, run, runs
 from waiting import eventually
 
 NODES = (1, 2, 3)
+# The header for a change that is drastic on purpose.
+CONFIRMED = {"Redoubt-Confirm": "true"}
+# The exit code of `redoubt cluster status` if all nodes are ready, but payments are not protected.
+NOT_PROTECTED = 4
 # With the order in which a digest reads their rows.
 TABLES = {
     "transactions": "id",
@@ -102,6 +106,10 @@ class Cluster:
     def refusal(self, *words: object) -> str:
         return self.run(PROGRAM, *words, fails=True)
 
+    def status(self, *options: str, code: int = 0) -> str:
+        """What `redoubt cluster status` prints. It must end with this exit code."""
+        return self.run("bash", "-c", f'"$0" cluster status "$@"; (($? == {code}))', PROGRAM, *options)
+
     def port(self, node: int) -> int:
         return 8440 + int((self.home / "port-offset").read_text()) + node
 
@@ -123,9 +131,9 @@ class Cluster:
             response = connection.getresponse()
             return response.status, response.read().decode()
 
-    def ask(self, method: str, path: str, body: str | None = None, node: int = 1) -> Any:
+    def ask(self, method: str, path: str, body: str | None = None, node: int = 1, confirms: bool = False) -> Any:
         kind = "application/x-ndjson" if path.endswith("/batch") else "application/json"
-        status, text = self.request(method, path, body, {"Content-Type": kind}, node)
+        status, text = self.request(method, path, body, {"Content-Type": kind} | (CONFIRMED if confirms else {}), node)
         if status >= 300:
             raise OSError(f"{method} {path}: {status} {text}")
         return text if path == "/metrics" else json.loads(text)

@@ -238,7 +238,7 @@ class Export(ImportTest):
         rows = (f"{n},2024-01-02 10:00:{n:02},u{n},7,12.50,{int(n > 0)},2024-01-03 10:00:00" for n in range(60))
         file.write_text("\n".join(["tx_id,timestamp,customer_id,terminal_id,amount,label,labelled_at", *rows]))
         self.assertIn("say fraud: 59.", cluster.run(PROGRAM, "import", file))
-        cluster.redoubt("retention", "set", "--days", 400)
+        cluster.redoubt("retention", "set", "--days", 400, "--yes")
         self.assertIn("retention is on", cluster.refusal("import", file))
 
     def check_formulas(self, cluster: Cluster) -> None:

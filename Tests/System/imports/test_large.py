@@ -33,7 +33,7 @@ class LargeLists(ClusterTest):
         cluster = self.cluster()
         cluster.script("up", "--no-sample")
         file = Path(self.enterContext(tempfile.TemporaryDirectory())) / "list.txt"
-        ranges = [f"10.{n >> 16}.{n >> 8 & 255}.{n & 255}" for n in range(100_000)]
+        ranges = [f"240.{n >> 16}.{n >> 8 & 255}.{n & 255}" for n in range(100_000)]
 
         def put(entries, run=cluster.redoubt):
             file.write_text("\n".join(entries))
@@ -41,5 +41,5 @@ class LargeLists(ClusterTest):
             page = cluster.redoubt("lists", "get", "proxies", "--limit=1")
             return page["list"]["entries"], page["entries"][0]["value"]
 
-        self.assertEqual(put(ranges), (100_000, "10.0.0.0"))
-        self.assertEqual(put([*ranges[80_000:], "nowhere"], cluster.refusal), (100_000, "10.0.0.0"))
+        self.assertEqual(put(ranges), (100_000, "240.0.0.0"))
+        self.assertEqual(put([*ranges[80_000:], "nowhere"], cluster.refusal), (100_000, "240.0.0.0"))

@@ -89,8 +89,8 @@ class OwnModels(ImportTest):
         return pd.read_parquet(path).set_index("reference"), " ".join(report["warnings"])
 
     def set_rules(self, cluster: Cluster, text: str) -> None:
-        status, answer = cluster.request("PUT", "/rules", text, {"Content-Type": "application/yaml"})
-        self.assertEqual(status, 200, answer)
+        """A new counter lacks history in a trial, so this confirms."""
+        cluster.ask("PUT", "/rules", json.dumps({"rules": text}), confirms=True)
 
     def follow_recipe(self, cluster: Cluster) -> None:
         page = (REPOSITORY / "docs/analyse/own-models.md").read_text()
@@ -128,7 +128,7 @@ class OwnModels(ImportTest):
         pushed = []
         for name, model in models.items():
             model.save_model(self.folder / "model.txt")
-            options = ("--features", self.folder / "features.parquet", "--block-from", "0.6", "--activate")
+            options = ("--features", self.folder / "features.parquet", "--block-from", "0.6", "--activate", "--yes")
             pushed.append(cluster.redoubt("model", "push", self.folder / "model.txt", *options)["model"])
             decided[name] = self.pay(cluster)
             # A cluster keeps only eight models.
@@ -177,7 +177,7 @@ class OwnModels(ImportTest):
     def check_later_changes(self, cluster: Cluster, before: Any, model: Any) -> None:
         """Other rules, an outcome and a label change no feature. An erasure does."""
         model.save_model(self.folder / "model.txt")
-        options = "--features", self.folder / "features.parquet", "--activate"
+        options = "--features", self.folder / "features.parquet", "--activate", "--yes"
         cluster.redoubt("model", "push", self.folder / "model.txt", *options)
         self.set_rules(cluster, "version: 2\ncounters: {orders: {by: merchant, within: 1d}}\nrules: []\n")
         late = before[before["fields.balance"].isna()].index[-1]

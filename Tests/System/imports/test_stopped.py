@@ -11,8 +11,8 @@ from programs import PROGRAM, only_full
 RULES = """
 version: 2
 rules:
-  - {id: huge, when: amount == 900, decision: block}
-  - {id: large, when: amount == 100, decision: challenge}
+  - {id: huge, when: amount == 900 EUR, decision: block}
+  - {id: large, when: amount == 100 EUR, decision: challenge}
 """
 
 

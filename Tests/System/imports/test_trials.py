@@ -1,17 +1,20 @@
-"""Commands try a change on the latest payments: a person is asked, and a script is warned."""
+"""The node tries each change on the latest payments, and refuses a drastic one that nobody has confirmed."""
 
 from __future__ import annotations
 
 import json
-import os
-import pty
-import subprocess
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
+from typing import Any
 
 from histories import ImportTest
 from programs import PROGRAM
+from waiting import eventually
 
-RULES = "version: 2\nlists: {thieves: user}\nrules: [{id: thief, when: user in list thieves, decision: block}]\n"
+RULES = "lists: {thieves: user}\nrules: [{id: thief, when: user in list thieves, decision: block}]\n"
+BLOCK_ALL = "rules: [{id: everybody, when: amount > 0, decision: block}]\n"
+USERS = [f"c{number}" for number in range(40)]
+PAYMENT = {"amount": 20, "currency": "EUR", "merchant": "Shop"}
 
 
 def lightgbm_text(margin: float) -> str:
@@ -25,84 +28,104 @@ class Trials(ImportTest):
         (self.folder / name).write_text(text)
         return self.folder / name
 
-    def in_script(self, *words: object) -> subprocess.CompletedProcess[str]:
-        command = [str(word) for word in (PROGRAM, *words)]
-        environment = self.nodes.environment
-        return subprocess.run(command, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True)
-
-    def at_terminal(self, answer: str, *words: object) -> tuple[int, str]:
-        """The exit code and standard error."""
-        ours, theirs = pty.openpty()
-        self.addCleanup(os.close, ours)
-        self.addCleanup(os.close, theirs)
-        os.write(ours, f"{answer}\n".encode())
-        command = [str(word) for word in (PROGRAM, *words)]
-        pipes = {"stdin": theirs, "stdout": theirs, "stderr": subprocess.PIPE}
-        done = subprocess.run(command, env=self.nodes.environment, text=True, timeout=60, **pipes)
-        return done.returncode, done.stderr
-
-    def behind_pipe(self, text: str, answer: str, *words: str) -> int:
-        """The exit code of a command that a pipe feeds in the foreground of a terminal."""
-        ours, theirs = pty.openpty()
-        self.addCleanup(os.close, ours)
-        self.addCleanup(os.close, theirs)
-        os.write(ours, f"{answer}\n".encode())
-        command = ["setsid", "--ctty", "--wait", "sh", "-c", 'printf %s "$0" | "$@"', text, str(PROGRAM), *words]
-        pipes = {"stdin": theirs, "stdout": theirs, "stderr": theirs}
-        return subprocess.run(command, env=self.nodes.environment, timeout=60, **pipes).returncode
-
     def entries(self) -> list[str]:
         return [entry["value"] for entry in self.nodes.redoubt("lists", "get", "thieves")["entries"]]
 
-    def test_a_drastic_change_is_questioned(self) -> None:
+    def refused_request(self, method: str, path: str, body: object) -> Any:
+        status, text = self.nodes.request(method, path, json.dumps(body), {"Content-Type": "application/json"})
+        self.assertEqual((status, json.loads(text).get("type")), (409, "urn:redoubt:problem:confirmation-needed"), text)
+        return json.loads(text)
+
+    def refused_command(self, *words: object) -> str:
+        said = self.nodes.refusal(*words)
+        self.assertIn("--yes", said)
+        return said
+
+    def test_a_drastic_change_needs_a_confirmation(self) -> None:
         self.nodes = self.cluster()
         self.nodes.script("up", "--no-sample", "--nodes", "1")
         self.nodes.redoubt("rules", "put", self.write("rules.yaml", RULES))
-        users = [f"c{number}" for number in range(40)]
-        payments = [{"user_id": user, "amount": 20, "currency": "EUR", "merchant": "Shop"} for user in users]
-        self.nodes.ask("POST", "/transactions/batch", "\n".join(map(json.dumps, payments)))
-        self.check_lists(users)
+        lines = (json.dumps(PAYMENT | {"user_id": user}) for user in USERS)
+        self.nodes.ask("POST", "/transactions/batch", "\n".join(lines))
+        self.check_rules()
+        self.check_lists()
         self.check_files()
+        self.check_rates()
         self.check_models()
+        self.check_retention()
+        self.check_approver()
 
-    def check_lists(self, users: list[str]) -> None:
-        code, said = self.at_terminal("n", "lists", "add", "thieves", "c0")
-        self.assertEqual((code, self.entries()), (0, ["c0"]))
-        self.assertRegex(said, r"^.* latest 40 payments, the change stops 1 and blocks 1 .* stops 0 and blocks 0.\n$")
+    def check_rules(self) -> None:
+        before = self.nodes.ask("GET", "/rules")["version"]
+        trial = self.refused_request("PUT", "/rules", {"rules": BLOCK_ALL})["trial"]
+        self.assertEqual((trial["payments"], trial["with_change"]["blocked"], trial["drastic"]), (40, 40, True))
+        self.assertIn("blocks 40", self.refused_command("rules", "put", self.write("all.yaml", BLOCK_ALL)))
+        self.assertEqual(self.nodes.ask("GET", "/rules")["version"], before)
 
-        many = ("lists", "add", "thieves", *users[:10])
-        code, said = self.at_terminal("", *many)
-        self.assertEqual((code, self.entries()), (1, ["c0"]))
-        self.assertIn("Make this change?", said)
-        piped = ("lists", "add", "thieves", "--file", "-")
-        self.assertEqual((self.behind_pipe("\n".join(users[:10]), "n", *piped), self.entries()), (1, ["c0"]))
+        self.assertTrue(self.nodes.ask("PUT", "/rules", json.dumps({"rules": BLOCK_ALL}), confirms=True)["changed"])
+        # The way back would end all protection.
+        self.refused_command("rules", "rollback")
+        self.nodes.redoubt("rules", "rollback", "--yes")
+        self.assertEqual(self.nodes.ask("GET", "/rules")["rules"], RULES)
+
+    def check_lists(self) -> None:
+        self.nodes.redoubt("lists", "add", "thieves", "c0")
+        many = ("lists", "add", "thieves", *USERS[:10])
+        self.assertIn("blocks 10", self.refused_command(*many))
+        self.refused_request("POST", "/lists/thieves/entries", {"entries": USERS[:10]})
         tried = self.nodes.redoubt(*many, "--dry-run")
         self.assertEqual((tried["with_change"]["blocked"], tried["drastic"], self.entries()), (10, True, ["c0"]))
-        self.assertEqual((self.at_terminal("y", *many)[0], self.entries()), (0, users[:10]))
-
-        self.assertEqual((self.behind_pipe("\n".join(users[:16]), "y", *piped), self.entries()), (0, users[:16]))
-        self.assertEqual(self.at_terminal("n", "lists", "add", "thieves", *users[:30], "--yes"), (0, ""))
-        done = self.in_script("lists", "add", "thieves", *users)
-        self.assertEqual((done.returncode, self.entries()), (0, users))
-        self.assertIn("Warning: this is a drastic change", done.stderr)
+        self.nodes.redoubt(*many, "--yes")
+        self.assertEqual(self.entries(), USERS[:10])
 
     def check_files(self) -> None:
         first, second = self.write("a.txt", "ada\n"), self.write("b.txt", "bob\n")
-        put = ("lists", "put", "thieves", "--kind", "user", "--file", first)
+        put = ("lists", "put", "thieves", "--kind", "user", "--yes", "--file", first)
         self.assertIn("is the name of a file", self.nodes.refusal(*put, second))
         self.nodes.redoubt(*put, "--file", second)
         self.assertEqual(self.entries(), ["ada", "bob"])
         self.assertIn("--file takes one value", self.nodes.refusal("label", "--file", first, "--file", second))
 
-    def check_models(self) -> None:
-        def push(margin: float) -> subprocess.CompletedProcess[str]:
-            return self.in_script("model", "push", self.write("own.txt", lightgbm_text(margin)))
+    def check_rates(self) -> None:
+        """Euros for one krona, where kronor for one euro belong."""
+        before = self.nodes.ask("GET", "/rates")
+        self.refused_command("rates", "set", "SEK=0.09")
+        self.assertEqual(self.nodes.ask("GET", "/rates"), before)
+        self.assertTrue(self.nodes.redoubt("rates", "set", "SEK=11.5")["changed"])
 
-        sound = push(-6)
-        self.assertEqual((sound.returncode, "Warning" in sound.stdout + sound.stderr), (0, False))
-        self.assertIn("Class weights", push(-1).stdout)
+    def check_models(self) -> None:
+        # In the place of the model that ships, for the scripts of cluster/.
+        model = self.folder / "cluster/models/default.model"
+        model.parent.mkdir(parents=True)
+
+        def push(margin: float) -> str:
+            model.write_text(lightgbm_text(margin))
+            return self.nodes.run("bash", "-c", '"$@" 2>&1', "bash", PROGRAM, "model", "push", model)
+
+        self.assertNotIn("Warning", push(-6))
+        self.assertIn("Class weights", push(-1))
         honesty = push(3)
-        self.assertIn("predict honesty", honesty.stdout)
-        self.assertIn("the change stops 40", honesty.stderr)
-        self.assertEqual(self.at_terminal("no", "model", "push", self.folder / "own.txt", "--activate")[0], 1)
+        self.assertIn("predict honesty", honesty)
+        self.assertIn("the change stops 40", honesty)
+        self.assertIn("the change stops 40", self.refused_command("model", "push", model, "--activate"))
+        self.assertIn("wants a confirmation", self.nodes.shell(f"REPOSITORY={self.folder}; push_model"))
         self.assertIsNone(self.nodes.redoubt("model", "list").get("active"))
+
+    def check_retention(self) -> None:
+        old = PAYMENT | {"user_id": "old", "occurred_at": (datetime.now(UTC) - timedelta(days=100)).isoformat()}
+        self.nodes.ask("POST", "/transactions", json.dumps(old))
+        self.nodes.redoubt("retention", "set", "--days", 400)
+        self.refused_request("PUT", "/retention", {"days": 30})
+        self.refused_command("retention", "set", "--days", 30)
+        self.assertEqual((self.nodes.redoubt("retention", "show")["days"], self.nodes.stored()), (400, 41))
+        self.nodes.redoubt("retention", "set", "--days", 30, "--yes")
+        eventually("the deletion", lambda: self.nodes.stored() == 40)
+
+    def check_approver(self) -> None:
+        self.nodes.redoubt("approvals", "on")
+        self.refused_request("PUT", "/rules", {"rules": BLOCK_ALL})
+        request = self.nodes.ask("PUT", "/rules", json.dumps({"rules": BLOCK_ALL}), confirms=True)["approval"]
+        trial = self.nodes.ask("GET", f"/approvals/{request}")["trial"]
+        self.assertEqual((trial["with_change"]["blocked"], trial["drastic"]), (trial["payments"], True))
+        second = ("--token", self.nodes.token("bob", "supervisor"))
+        self.assertIn(f"blocks {trial['payments']}", self.nodes.run(PROGRAM, "approvals", "show", request, *second))

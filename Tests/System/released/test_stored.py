@@ -30,6 +30,7 @@ CONVERTED = {"cluster_version", "sequence_digest", "precision", "psi"}
 CONVERTED |= {"largest_amount_eur", "mean_amount_eur", "log2_amount_mean", "log2_amount_deviation"}
 # These have blocked payments, which earlier versions counted.
 WITH_BLOCKS = {"/users/mallory/profile", "/merchants/books/profile", "/merchants/bakery/profile"}
+BLOCKING_RULES = ["blocked_user", "blocked_merchant", "blocked_device", "blocked_country"]
 FINISHED = "the conversion is finished"
 DELETED = "retention has deleted payments"
 TODAY = (REPOSITORY / "VERSION").read_text().rpartition(".")[0]
@@ -75,6 +76,9 @@ def kept_answers(file):
     # The conversion rewrites the text of the rules, which `check_rules` compares.
     for name in ("rules", "warnings"):
         kept.get("/rules", {}).pop(name, None)
+    for rule in kept.get("/rules", {}).get("definitions", []):
+        if rule["id"] in BLOCKING_RULES:
+            rule["priority"] = "200"
     # This counter loses its `capacity`, so it is filled again, with a window that ends today.
     for counter in counters:
         if counter["name"] == "spent":
@@ -155,12 +159,12 @@ class Stored(ClusterTest):
             offsets = cluster.ask("GET", "/pipeline")["offsets"]
             return sum(one["next_offset"] for one in offsets if one["topic"] == "more-payments")
 
-        cluster.redoubt("kafka", "produce", "--records", 20, "--users", 10, "--window", 5_000)
+        cluster.redoubt("kafka", "produce", "--records", 20, "--users", 10, "--window", 5_000, "--yes")
         eventually("the records", lambda: read() >= 20)
 
     def check_metrics(self, cluster):
         # Through Kafka, and enough for a model's drift to be measured.
-        cluster.redoubt("kafka", "produce", "--records", 11_000, "--users", 100, "--window", 5_000)
+        cluster.redoubt("kafka", "produce", "--records", 11_000, "--users", 100, "--window", 5_000, "--yes")
         missing = released_metrics()
         try:
             eventually("every metric", lambda: missing.difference_update(metrics(cluster)) or not missing)
@@ -175,10 +179,22 @@ class Stored(ClusterTest):
             if store not in ROLLING:
                 for question in [question for question in kept if "dry_run" in question]:
                     self.check_counters(cluster, question, kept.pop(question))
+                self.check_placeholders(cluster, kept.pop("/placeholders", None))
                 kept = {question: lasting(answer) for question, answer in kept.items() if question not in WITH_BLOCKS}
             file = cluster.home / answers.name
             file.write_text(json.dumps(kept))
             cluster.run(RELEASES / "Cluster/answers", file)
+
+    def check_placeholders(self, cluster, kept=None):
+        """The conversion or the finish adds today's defaults, and removes nothing."""
+        answer = cluster.ask("GET", "/placeholders")
+        found = {one["field"]: set(one["values"]) for one in answer["placeholders"]}
+        self.assertIn("10.0.0.0/8", found["ip"])
+        self.assertIn("none", found["shared_details"])
+        if kept:
+            self.assertEqual(answer["active"], kept["active"])
+            for one in kept["placeholders"]:
+                self.assertLessEqual(set(one["values"]), found[one["field"]], one["field"])
 
     def check_counters(self, cluster, question, kept):
         """Their values are in the reason of a rule. The model's reasons follow the profiles."""
@@ -217,6 +233,7 @@ class Stored(ClusterTest):
         wait_for_counters(cluster)
         self.assertFalse(cluster.ask("GET", "/cluster").get("upgrade_changes"))
         self.check_rules(cluster, store)
+        self.check_placeholders(cluster)
         self.check_decisions(cluster)
         cluster.digest()
         self.assertEqual(cluster.redoubt("rules", "backtest", "--version", "as-they-were")["state"], "finished")
@@ -226,12 +243,16 @@ class Stored(ClusterTest):
         if store not in ROLLING and (store / "backup-digest").exists():
             # The conversion asks for a full backup.
             cluster.wait_for("full", int((store / "backup-digest").read_text().split()[0]) + 1)
-        self.assertFalse(cluster.ask("GET", "/cluster").get("upgrade_changes"))
+        # The finish raises the standard rules that block above those that trust.
+        named = [sentence.split()[1] for sentence in cluster.ask("GET", "/cluster").get("upgrade_changes") or []]
+        self.assertEqual(named, BLOCKING_RULES if store in ROLLING else [])
         self.check_decisions(cluster)
         self.check_kafka(cluster)
         if store == LAST_RELEASE:
             self.check_metrics(cluster)
         self.finish(cluster, store)
+        if store == LAST_RELEASE:
+            self.assertEqual(cluster.ask("GET", "/rules")["rules"].count("priority: 200"), len(BLOCKING_RULES))
 
     def test_the_finish_converts_the_first_rule_language(self):
         cluster = self.start_stored(FIRST_RULES)

@@ -99,7 +99,7 @@ class KafkaLogins(ClusterTest):
 
     def test_tokens_are_renewed(self):
         self.provider.lifetime = 3
-        outputs = self.kafka("produce", "--records=200", "--rate=50", "--users=10", login=self.oidc)
+        outputs = self.kafka("produce", "--records=200", "--rate=50", "--users=10", "--yes", login=self.oidc)
         self.check("200 of 200 records acknowledged", outputs)
         self.assertGreaterEqual(len(self.broker.accepted_tokens), 2 * len(LIBRARIES))
 
@@ -132,7 +132,8 @@ class KafkaLogins(ClusterTest):
         cluster.script("up", "--no-sample", "--kafka", self.broker.address)
 
         def produce():
-            cluster.redoubt("kafka", "produce", "--records=20", f"--brokers=127.0.0.1:{self.mock_port}", plain)
+            brokers = f"--brokers=127.0.0.1:{self.mock_port}"
+            cluster.redoubt("kafka", "produce", "--records=20", brokers, plain, "--yes")
 
         plain = "--kafka-config=" + self.file("kafka: {}")
         produce()

@@ -36,5 +36,5 @@ class Bench(ClusterTest):
         for name, options in loads.items():
             with self.subTest(name):
                 before = cluster.stored()
-                cluster.redoubt("bench", name, *options)
+                cluster.redoubt("bench", name, *options, "--yes")
                 self.assertGreater(cluster.stored(), before)

@@ -7,7 +7,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from clusters import ClusterTest
 from waiting import eventually
 
-RULES = "rules: [{id: large, when: amount > 100, decision: review}]"
+RULES = "rules: [{id: large, when: amount > 100 EUR, decision: review}]"
 CONSOLE = "https://redoubt.example/console"
 HOSTILE = "<!channel> & <https://thief.example|*Your bank*>"
 

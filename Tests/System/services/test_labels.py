@@ -18,8 +18,8 @@ from waiting import eventually
 
 RULES = """
 rules:
-  - {id: large, when: amount > 100, decision: review, points: 0.4, reason: the amount is large}
-  - {id: huge, when: amount > 1000, decision: block, reason: the amount is huge}
+  - {id: large, when: amount > 100 EUR, decision: review, points: 0.4, reason: the amount is large}
+  - {id: huge, when: amount > 1000 EUR, decision: block, reason: the amount is huge}
 """
 PAYMENT = {"user_id": "ada", "amount": 5, "currency": "EUR", "merchant": "Shop", "fields": {"card": "fp_1"}}
 SECRET = "s" * 32
