@@ -46,9 +46,11 @@ import Testing
         let policy = try #require(RetentionPolicy(days: 30, fraudDays: 60, legitimateDays: 40))
         make(PrivacyChange.setRetention(policy), in: &state)
         make(PrivacyChange.erase(request: 1, userKeys: [1], payments: 1, unread: []), in: &state)
-        #expect(Conversion.notices(for: state).isEmpty)
+        let aboutRules = Conversion.notices(for: state)
+        #expect(aboutRules.allSatisfy { $0.hasPrefix("rule blocked_") })
         let payments = TransactionID(rawValue: 1)...TransactionID(rawValue: 9)
         make(PrivacyChange.expire(Expiry(policy: policy, heldUsers: [], scope: .partition(payments))), in: &state)
-        #expect(Conversion.notices(for: state).map { $0.contains("through release 0.5.0") } == [true])
+        let added = Conversion.notices(for: state).filter { !aboutRules.contains($0) }
+        #expect(added.map { $0.contains("through release 0.5.0") } == [true])
     }
 }

@@ -129,7 +129,8 @@ private struct TestBackup: Sendable {
         try backup.archive.target.remove(part)
         let report = try await backup.restore(.latest)
         #expect(report.digest == backup.digests[20] && report.warnings.first == "\(part) is missing")
-        #expect(report.warnings.count == 2 && report.warnings[1].contains("Only the tables' digest was compared"))
+        let warnings = report.warnings.filter { !$0.hasPrefix("rule blocked_") }
+        #expect(warnings.count == 2 && warnings[1].contains("Only the tables' digest was compared"))
 
         let next = backup.archive.newChain(after: LogIndex(30), replacing: backup.position, nowMicroseconds: 0)
         _ = try backup.archive.ship(
