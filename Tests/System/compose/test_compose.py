@@ -90,6 +90,8 @@ class TestServices(unittest.TestCase):
         self.follow("".join(commands("Start")))
         payment = self.pay()
         self.check_decided_by_the_active_model(payment)
+        with self.assertRaisesRegex(AssertionError, "this cluster has payments"):
+            self.follow("docker compose run --rm operator sample")
         self.check_producers()
         query = "curl -sS localhost:9090/api/v1/query -d 'query=sum(redoubt_is_ready) == 3'"
         eventually("three nodes in Prometheus", lambda: json.loads(self.follow(query))["data"]["result"])
@@ -104,7 +106,8 @@ class TestServices(unittest.TestCase):
         self.assertIsNone(self.get("/models").get("active"), "a start has undone the operator's choice")
 
     def check_producers(self) -> None:
-        self.follow(*commands("Producers outside"))
+        (produce,) = commands("Producers outside")
+        self.follow(produce.rstrip() + " --yes")
         self.follow("docker compose run --rm operator kafka produce --records 10 --yes")
         count = "docker compose exec postgres-1 psql -U redoubt_reader redoubt -Atc 'SELECT count(*) FROM transactions'"
         eventually("the payments from Kafka", lambda: int(self.follow(count)) == 111)

@@ -79,12 +79,12 @@ class TestContainers(unittest.TestCase):
         self.follow(start)
         self.assertEqual(self.inspect("model")["State"]["Status"], "exited", "`up` has not waited for the model")
         self.follow(commands("Start")[1])
+        self.assertIn("Posted", self.follow(sample))
+        self.assertTrue(self.client.ask("/alerts?limit=1")["alerts"])
+
         first = self.client.pay()
         scores = self.client.ask(f"/transactions/{first['transaction_id']}")["scores"]
         self.assertEqual((first["engine"], scores["model"]), ("hybrid", self.client.ask("/models")["active"]))
-
-        self.assertIn("Posted", self.follow(sample))
-        self.assertTrue(self.client.ask("/alerts?limit=1")["alerts"])
         self.assertIn("already", self.follow(sample))
 
         second = self.pay_without_the_leader()

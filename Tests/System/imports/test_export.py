@@ -305,7 +305,7 @@ class Export(ImportTest):
         self.assertEqual((result["labels"] + result["unchanged_labels"], result["unknown_labels"]), (1, 1))
         labels.write_text("Reference,label,labelled_at\nr 1/a,legitimate,2024-02-01\n")
         self.assertRegex(cluster.run(PROGRAM, "import", "--labels", labels), "Left out: 1 labels whose .* not older")
-        self.assertRegex(cluster.run(PROGRAM, "counters"), r"\ncards +90m +\d+ +\d+ +0 +(exact|filling)")
+        self.assertRegex(cluster.run(PROGRAM, "counters"), r"\ncards +90m +\d+ +(exact|filling)")
         self.assertRegex(cluster.run(PROGRAM, "rules", "backtest"), r"NOW CHALLENGE.*\n.*\nchallenge +0 +1 ")
 
         def content(row: dict[str, Any]) -> dict[str, Any]:
