@@ -68,6 +68,10 @@ class Books:
     undone: list[Customer] = field(default_factory=list)
     # Payments from an address that the IP database knows.
     located: list[str] = field(default_factory=list)
+    # Payments with optional values that can't be used.
+    mangled: list[str] = field(default_factory=list)
+    # What a counter in euros said of cards that paid in kronor, before a change of the rates.
+    spent: dict[str, str] = field(default_factory=dict)
     revoked_tokens: list[str] = field(default_factory=list)
     # Changes by subject and route: those that were answered with success, and all tries.
     made: Counter[tuple[str, str]] = field(default_factory=Counter)

@@ -59,11 +59,21 @@ class Answer:
     # An earlier try may have had its effect, or may still have it.
     was_repeated: bool = False
 
+    @property
+    def is_definite(self) -> bool:
+        """A fault may keep a node from trying a change. It then asks for a confirmation, without a trial."""
+        if self.status == 409 and self.body["type"].endswith(":confirmation-needed"):
+            return "trial" in self.body
+        return 0 < self.status < 500 and self.status != 429
 
-def attempt(url: str, token: str, method: str, path: str, body: object = None) -> Answer | None:
+
+def attempt(url: str, token: str, method: str, path: str, body: object = None, confirms: bool = False) -> Answer | None:
     """Sends a list as lines of JSON. None if the connection was refused; the status is 0 without an answer."""
     kind = "application/x-ndjson" if isinstance(body, list) else "application/json"
     text = None if body is None else "\n".join(map(json.dumps, body if isinstance(body, list) else [body]))
+    headers = {"Authorization": f"Bearer {token}", "Content-Type": kind}
+    if confirms:
+        headers["Redoubt-Confirm"] = "true"
     with closing(http.client.HTTPSConnection(url.removeprefix("https://"), context=_TRUST, timeout=2)) as connection:
         try:
             connection.connect()
@@ -71,7 +81,7 @@ def attempt(url: str, token: str, method: str, path: str, body: object = None) -
             return None
         try:
             connection.sock.settimeout(12)
-            connection.request(method, path, text, {"Authorization": f"Bearer {token}", "Content-Type": kind})
+            connection.request(method, path, text, headers)
             response = connection.getresponse()
             return Answer(response.status, json.loads(response.read() or "null"))
         except (OSError, http.client.HTTPException):
@@ -85,7 +95,13 @@ class Clerk:
         self.subject, self._books, self._urls = subject, books, urls
 
     def ask(
-        self, action: str, *names: object, body: object = None, query: str = "", may: tuple[int, ...] = ()
+        self,
+        action: str,
+        *names: object,
+        body: object = None,
+        query: str = "",
+        may: tuple[int, ...] = (),
+        confirms: bool = False,
     ) -> Answer:
         """`action` is the method and the route, whose parameters are `names`. A refusal must be among `may`."""
         method, route = action.split()
@@ -95,9 +111,9 @@ class Clerk:
         is_change = method != "GET" and not is_payment
         deadline, was_repeated = time.monotonic() + PATIENCE_SECONDS, False
         for url in itertools.cycle(random.sample(self._urls, len(self._urls))):
-            answer = attempt(url, token_of(self.subject), method, path + (f"?{query}" if query else ""), body)
+            answer = attempt(url, token_of(self.subject), method, path + (f"?{query}" if query else ""), body, confirms)
             self._books.tried[self.subject, action] += bool(answer and is_change)
-            if answer and 0 < answer.status < 500 and answer.status != 429:
+            if answer and answer.is_definite:
                 break
             if time.monotonic() > deadline:
                 raise AssertionError(f"{method} {path} has no definite answer in {PATIENCE_SECONDS} s: {answer}")

@@ -95,6 +95,12 @@ def _acts(books: Books, url: str) -> Iterator[str]:
         fields = clerk.ask("GET /transactions/{id}", payment).body["fields"]
         if (fields.get("ip_country"), fields.get("ip_provider")) != ("DE", "Example Hosting"):
             yield f"the address of {payment} is in the IP database, and its fields are {fields}"
+    for card, spent in books.spent.items():
+        if (now := duties.spent(clerk, card)) != spent:
+            yield f"{card} had spent {spent}, and after changes of the rates it is {now}"
+    for payment in books.mangled:
+        if clerk.ask("GET /transactions/{id}", payment, may=(404,)).body.get("decision") is None:
+            yield f"{payment} had unusable optional values, and has no decision"
     for customer in books.undone:
         profile = clerk.ask("GET /users/{id}/profile", customer.name).body
         left = [_ids(clerk, "/transactions", f"user_id={customer.name}"), duties.tries(clerk, customer)]
@@ -139,7 +145,7 @@ def _audit(books: Books, url: str) -> Iterator[str]:
 def results(books: Books, is_restored: bool) -> list[dict[str, object]]:
     if not is_restored:
         # One more sweep, for the last imports.
-        Clerk("sweeper", Books()).ask("PUT /retention", body={"legitimate_days": DAYS + 3})
+        Clerk("sweeper", Books()).ask("PUT /retention", body={"legitimate_days": DAYS + 3}, confirms=True)
     erased, held = (sum(bool(getattr(one, name)) for one in books.customers) for name in ("is_erased", "is_held"))
     acts = f"{len(books.blocks)} blocks, {len(books.labels)} withdrawals, {len(books.charges)} ids"
     checks = [

@@ -22,7 +22,7 @@ def prepare(books: Books) -> None:
     clerk = Clerk("office", books)
     clerk.ask("PUT /lists/{name}", LIST, body={"kind": "user", "entries": []})
     clerk.ask("PUT /approvals/setting", body={"required": True})
-    clerk.ask("PUT /retention", body={"days": DAYS, "fraud_days": FRAUD_DAYS})
+    clerk.ask("PUT /retention", body={"days": DAYS, "fraud_days": FRAUD_DAYS}, confirms=True)
     webhook = {"url": chat.listen(), "format": "slack", "console_url": chat.CONSOLE}
     clerk.ask("PUT /webhooks/{name}", WEBHOOK, body=webhook)
 
@@ -162,10 +162,48 @@ def pay_from_address(books: Books, chance: random.Random) -> None:
     books.located.append(payment)
 
 
+def pay_with_unusable_values(books: Books, chance: random.Random) -> None:
+    """Nothing that a customer types prevents the decision."""
+    clerk, customer = Clerk("office-forms", books), Customer(f"office-typist-{len(books.mangled)}")
+    unusable = {"ip": "unknown host", "country": "Atlantis", "channel": 7, "location": "Ber\0lin" * 100}
+    fields = {"card": customer.name, "note": "x" * 70_000, "basket": {"items": [1]}}
+    clerk.ask("POST /transactions", body=_payment(customer, 0, 9_000, chance) | unusable | {"fields": fields})
+    payment = customer.payments[0].id
+    eventually("the payment", lambda: clerk.ask("GET /transactions/{id}", payment, may=(404,)).status == 200)
+    stored = clerk.ask("GET /transactions/{id}", payment).body
+    assert stored.get("observed_decision", stored["decision"]) != "approve", f"a large payment is approved: {stored}"
+    books.mangled.append(payment)
+
+
+def spent(clerk: Clerk, card: str) -> str:
+    """What the card has paid in the last 20 days, in euros."""
+    signup = {"kind": "signup", "fields": {"card": card}}
+    reasons = clerk.ask("POST /transactions", body=signup, query="dry_run=true").body["reasons"]
+    texts = [str(reason["text"]) for reason in reasons if reason["code"] == "spent"]
+    assert texts, f"the rules have no rule `spent`: {reasons}"
+    return texts[0]
+
+
+def change_rates(books: Books, chance: random.Random) -> None:
+    """A payment in kronor keeps the rate of its time, which is days before any change."""
+    kim, lou = Clerk("office-kim", books), Clerk("office-lou", books)
+    customer = Customer(f"office-abroad-{len(books.spent)}")
+    nothing = spent(kim, customer.name)
+    kim.ask("POST /transactions", body=_payment(customer, 5, 220, chance) | {"currency": "SEK"})
+    before = eventually("the counted payment", lambda: (now := spent(kim, customer.name)) != nothing and now)
+
+    rates = {"overrides": {"SEK": 10 + len(books.spent) % 2 * 2.5}}
+    lou.ask("POST /approvals/{id}/approve", kim.ask("PUT /rates", body=rates).body["approval"])
+    (counter,) = (one for one in kim.ask("GET /counters").body["counters"] if one["name"] == "spent")
+    assert counter["exact"], f"a change of the rates has emptied a counter: {counter}"
+    assert (after := spent(kim, customer.name)) == before, f"{customer.name} had spent {before}, and now {after}"
+    books.spent[customer.name] = str(before)
+
+
 def set_retention(books: Books, _: random.Random) -> None:
     """Each change of the policy begins a sweep. This period concerns no payment of the office."""
-    longer = books.rounds["set_retention"] % 2
-    periods = Clerk("office-retention", books).ask("PUT /retention", body={"legitimate_days": DAYS + 1 + longer}).body
+    policy = {"legitimate_days": DAYS + 1 + books.rounds["set_retention"] % 2}
+    periods = Clerk("office-retention", books).ask("PUT /retention", body=policy, confirms=True).body
     assert (periods["retention"]["days"], periods["retention"]["fraud_days"]) == (DAYS, FRAUD_DAYS), periods
 
 
@@ -182,13 +220,16 @@ def use_four_eyes(books: Books, chance: random.Random) -> None:
 
 
 def try_rules(books: Books, _: random.Random) -> None:
-    """A trial reads payments beside erasures and new keys. It needs no second person, and changes nothing."""
+    """A trial reads payments beside erasures and new keys. It needs no second person, and changes nothing. Without
+    a confirmation the same drastic change is refused, and does not even become a request."""
     clerk = Clerk("office-trials", books)
     rules = "version: 2\nrules: [{id: office_trial, when: 'true', decision: block}]"
     answer = clerk.ask("PUT /rules", body={"rules": rules}, query="dry_run=true")
     assert answer.status == 200, f"a trial waits for a second person: {answer}"
     # Only an allowance lifts the rule.
     assert 2 * answer.body["with_change"]["blocked"] >= answer.body["payments"], f"the rule was not tried: {answer}"
+    refusal = clerk.ask("PUT /rules", body={"rules": rules}, may=(409,))
+    assert refusal.status == 409 and refusal.body["trial"]["drastic"], f"a drastic change is not refused: {refusal}"
     assert "office_trial" not in clerk.ask("GET /rules").body["rules"], "a trial has changed the rules"
 
 
@@ -374,6 +415,8 @@ RESTS: dict[Callable[[Books, random.Random], None], float] = {
     back_up: 15,
     announce_case: 4,
     pay_from_address: 4,
+    pay_with_unusable_values: 5,
+    change_rates: 8,
 }
 # An undo may outlast a short run, whose customers would then have no imports.
 if "REDOUBT_CHAOS_NO_UNDO" not in os.environ:
