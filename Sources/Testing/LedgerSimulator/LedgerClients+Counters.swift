@@ -31,7 +31,7 @@ extension LedgerClients {
     /// Continues those counters.
     static let furtherCounters = """
 
-          kronor: { by: user, sum: amount, in: SEK, where: not known(outcome), within: 1d }
+          kronor: { by: user, sum: amount, in: SEK, where: not known(outcome), within: 90d }
           paid: { by: user, where: course == went_through, within: 1d }
           gap: { by: user, since: last, where: not known(outcome), within: 1d }
         """

@@ -38,16 +38,22 @@ extension LedgerModel {
     /// Each payment without an outcome must count at the rate of its time, whatever was taken back or filled since.
     private func recountKronor(at place: Int, now: Int64, _ state: LedgerState) throws(Violation) {
         let history = state.registry.valueLists.rateHistory
-        if history.periods.count > 1 { count(Counted.converted) }
-        let slot = SimulatedTime.day / 60
+        let slot = 90 * SimulatedTime.day / 60
         for user in LedgerClients.userKeys {
             let own = payments.values.filter { $0.user == user && now / slot - $0.occurredAt / slot <= 60 }
             // See `RateHistory` for this exception.
-            guard !own.contains(where: \.isAheadOfEntry) else { continue }
+            let isAhead = own.contains { payment in
+                history.periods.map(\.startMicroseconds).contains {
+                    payment.acceptedAt < $0 && $0 <= payment.occurredAt
+                }
+            }
+            guard !isAhead else { continue }
             let expected = own.filter { $0.outcome == nil }.reduce(0) { sum, payment in
                 sum + (payment.euros ?? 0) * history.rates(at: payment.occurredAt).unitsPerEuro(CurrencyTag("SEK")!)
             }
-            let found = state.profiles.value(ofCounter: place, for: user, at: now)
+            if expected > 0, history.periods.count > 1 { count(Counted.converted) }
+            // A counter keeps a sum in ten-thousandths.
+            let found = state.profiles.value(ofCounter: place, for: user, at: now) / 10_000
             try require(
                 abs(found - expected) < 0.01, "counters: the sum in kronor is \(found), and must be \(expected)")
         }

@@ -76,7 +76,7 @@ extension LedgerModel {
             references: Set(record.references), isPayment: event?.kind == .payment,
             counterparty: event?.counterpartyKey ?? 0,
             euros: event?.currency == .baseOfRates ? event?.amountEuros : nil,
-            isAheadOfEntry: record.occurredAtMicroseconds > stored.timeMicroseconds)
+            acceptedAt: stored.timeMicroseconds)
         erasedUsers.remove(record.userKey)
         if let event { erasedUsers.remove(event.counterpartyKey) }
         latestEvent = max(latestEvent, record.occurredAtMicroseconds)

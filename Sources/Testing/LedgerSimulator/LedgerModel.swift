@@ -35,8 +35,8 @@ struct LedgerModel {
         let counterparty: UInt64
         /// Nil for an event without money.
         let euros: Double?
-        /// It is dated after its entry, as when the leader's clock is behind.
-        let isAheadOfEntry: Bool
+        /// The time of its entry. It is before `occurredAt` if the leader's clock is behind.
+        let acceptedAt: Int64
         var importName: String?
     }
 
@@ -150,6 +150,11 @@ struct LedgerModel {
             if case .change? = update.command {
                 throw Violation(description: "labels: a customer is allowed for a payment that is labelled as fraud")
             }
+        // The leader may still know the fraud label of a payment that retention has deleted since.
+        case (.change(_, RegistryChange.addToList(Allowances.list, _, _), let precondition?), let outcome)
+        where hasExpired && precondition.basis?.payments.contains(where: { payments[$0.id] == nil }) == true
+            && outcome.decoded(as: RegistryChange.self)?.effect == .unchanged:
+            break
         // The leader has forgotten labels that may have come since the basis was read.
         case (.change(_, RegistryChange.addToList(Allowances.list, _, _), _), let outcome)
         where outcome.decoded(as: RegistryChange.self) == .refused(.preconditionFailed):
