@@ -19,13 +19,15 @@ final class Workload: @unchecked Sendable {
     private static let readerPatienceMicroseconds: Int64 = 100_000
     /// How far lists of payments go back.
     private static let listMicroseconds: Int64 = 3_000_000
-    /// Continues `rules`. The office reads its counts from the reason.
+    /// Continues `rules`. The office reads its counts and sums from the reasons.
     private static let counters = """
           - {id: counts, when: kind == login, points: 0, reason: "{counters.declines} of {counters.tries}"}
+          - {id: spent, when: kind == signup, points: 0, reason: "{counters.spent}"}
         fields: {card: id, email: email}
         counters:
           tries: {by: fields.card, where: kind == payment, within: 20d}
           declines: {by: fields.card, where: outcome == declined, within: 20d}
+          spent: {by: fields.card, sum: amount, in: EUR, where: kind == payment, within: 20d}
           blocks: {by: ip, where: decision == block, within: 1h}
           cards: {by: fields.email, distinct: fields.card, within: 1d}
           shoppers: {by: merchant, distinct: user, within: 1m}
