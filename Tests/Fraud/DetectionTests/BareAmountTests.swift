@@ -34,6 +34,12 @@ import Testing
         #expect(RuleProgram.faults(in: text(condition), checksCodes: true).isEmpty)
     }
 
+    @Test func `as the default of a table is refused, unless it is stored`() throws {
+        let text = "amounts: {high: {GBP: 400, default: 500}}\nrules: []"
+        #expect(RuleProgram.faults(in: text, checksCodes: true).map { $0.reason.contains("fallback(") } == [true])
+        #expect(RuleProgram.faults(in: text, source: .stored(in: .v0_6)).isEmpty)
+    }
+
     @Test func `in the filter of a counter is refused too`() {
         let text = "counters: {large: {by: user, where: amount > 500, within: 1d}}\nrules: []"
         #expect(RuleProgram.faults(in: text, checksCodes: true).map(\.line) == [1])

@@ -203,6 +203,12 @@ package struct RuleDocument {
         for (code, value) in entries {
             guard let amount = note(try Self.number(value, code, in: 0...RuleProgram.maximumAmount)) else { continue }
             if code == "default" {
+                if checksCodes, amount != 0 {
+                    note(
+                        value,
+                        "a default would be as many yen as euros; remove it, and write a rule's limit for the other "
+                            + "currencies as in fallback(amounts.\(name), 500 EUR)")
+                }
                 other = amount
             } else if let currency = CurrencyTag(code) {
                 do throws(UnknownCode) {
