@@ -14,6 +14,15 @@ import Testing
         return business
     }
 
+    private func shopWithShippedModel() throws -> Business {
+        let business = try Business()
+        let artifact = Array(try Data(contentsOf: repositoryRoot.appending(path: "cluster/models/default.model")))
+        let model = try #require(ModelID(DetectionModel(decoding: artifact).header.id))
+        try business.change(RegistryChange.putModel(id: model, artifact: artifact))
+        try business.change(RegistryChange.activateModel(model))
+        return business
+    }
+
     private func reviews(_ count: Int, _ words: String, _ business: Business) throws -> Int {
         try (0..<count).count { try business.tell("user_id=u\($0) \(words)").decision == .review }
     }
@@ -28,6 +37,16 @@ import Testing
         #expect(try reviews(30, "amount=20", shop(.standard, points: 0.3)) < 5)
     }
 
+    @Test(arguments: [(AlertLimit.standard, Decision.review), (.perThousand(4), .approve)])
+    func `has a very large first order reviewed, which the model hardly doubts`(limit: AlertLimit, decision: Decision)
+        throws
+    {
+        let business = try shopWithShippedModel()
+        try business.change(RegistryChange.setAlertLimit(limit))
+        for number in 0..<50 { try business.tell("+1d user_id=u\(number % 30) amount=\(20 + number) authorised") }
+        #expect(try business.tell("+1d user_id=new amount=9500").decision == decision)
+    }
+
     @Test func `counts its last day back from now`() throws {
         let business = try shop(.standard)
         try business.tell("3x user_id=u#")
@@ -39,11 +58,7 @@ import Testing
     func `is not told to block for the number of cards while none was declined`(outcome: String, decision: Decision)
         throws
     {
-        let business = try Business()
-        let artifact = Array(try Data(contentsOf: repositoryRoot.appending(path: "cluster/models/default.model")))
-        let model = try #require(ModelID(DetectionModel(decoding: artifact).header.id))
-        try business.change(RegistryChange.putModel(id: model, artifact: artifact))
-        try business.change(RegistryChange.activateModel(model))
+        let business = try shopWithShippedModel()
         let order = "+40s device_id=d ip=192.0.2.1 .email=ada@example.org"
         let story =
             "\(order) amount=50 .card=a \(outcome); \(order) amount=25 .card=b authorised; \(order) amount=37 .card=c"

@@ -128,7 +128,7 @@ public struct AlertBudget: Sendable, Equatable {
         return (choice, isSample)
     }
 
-    private func isBelowFloor(_ turn: Turn) -> Bool {
+    func isBelowFloor(_ turn: Turn) -> Bool {
         turn.hasFloor && !isOld(turn) && volume.ending(at: turn.time).total(.chosen) < Self.dailyFloor
     }
 

@@ -19,6 +19,8 @@ package struct BudgetClaim {
     private static let reviewEuros: Float = 25
     /// An expected loss in euros that is worth a review even when the budget is spent.
     private static let largeLossEuros: Float = 500
+    /// An expected loss in euros that is worth one of the reviews below the budget's floor.
+    private static let floorLossEuros: Float = 100
     /// A suspicion is faint if the probability is below the threshold `doubtful` by at most this factor.
     private static let faintFactor: Float = 10
     /// The probability, as a fraction of the threshold `doubtful`, is divided by this to give `largestShare`.
@@ -65,9 +67,16 @@ package struct BudgetClaim {
         draw = 0
     }
 
-    /// Takes a doubtful payment out of the competition if it is likely to lose much money.
-    package mutating func clearLargeLoss(euros: @autoclosure () -> Double) {
-        if suspicion == .doubtful, score * Float(euros()) >= Self.largeLossEuros { suspicion = .clear }
+    /// Strengthens the claim of a suspicious payment that is likely to lose much money. A young shop's model knows too little
+    /// to doubt a first order, however large it is.
+    package mutating func weighLoss(euros: @autoclosure () -> Double, isBelowFloor: @autoclosure () -> Bool) {
+        guard suspicion == .faint || suspicion == .doubtful else { return }
+        let loss = score * Float(euros())
+        if loss >= Self.largeLossEuros {
+            suspicion = .clear
+        } else if suspicion == .faint, loss >= Self.floorLossEuros, isBelowFloor() {
+            suspicion = .doubtful
+        }
     }
 
     /// Ranks by the score times the amount. A very large payment that is otherwise ordinary becomes a faint suspicion.
