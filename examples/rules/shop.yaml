@@ -17,6 +17,7 @@ lists:
 
 counters:
   cards_on_device: {by: device, distinct: fields.card, where: kind == payment, within: 1h}
+  declines_on_device: {by: device, where: kind == payment and outcome == declined, within: 1h}
   tries_on_ip: {by: ip, where: kind == payment and course != stopped, within: 1h}
   declined_cards_on_ip: {by: ip, distinct: fields.card, where: kind == payment and outcome == declined, within: 1h}
   cards_of_email: {by: fields.email, distinct: fields.card, where: kind == payment, within: 7d}
@@ -25,9 +26,15 @@ counters:
 rules:
   # Card testing.
   - id: many_cards_on_device
+    description: Gift cards, or a family. Only a decline makes it a block.
     when: kind == payment and counters.cards_on_device >= 5
-    decision: block
+    decision: review
     reason: "{counters.cards_on_device} different cards on this device within an hour"
+
+  - id: declined_cards_on_device
+    when: kind == payment and counters.cards_on_device >= 5 and counters.declines_on_device >= 1
+    decision: block
+    reason: "{counters.cards_on_device} different cards on this device within an hour, not all of them accepted"
 
   - id: declined_cards_on_ip
     description: Catches a tester who drops cookies. The share spares a busy address that many customers use.

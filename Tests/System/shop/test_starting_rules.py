@@ -19,6 +19,7 @@ def failed_login(**more):
 ABROAD = {"card_country": "DE", "billing_country": "DE", "shipping_country": "FR"}
 SHOP = {
     "many_cards_on_device": [money(device_id="a", fields={"card": f"a{n}"}) for n in range(5)],
+    "declined_cards_on_device": [money(device_id="d", outcome="declined", fields={"card": f"d{n}"}) for n in range(5)],
     "declined_cards_on_ip": [money(ip="192.0.2.1", outcome="declined", fields={"card": f"b{n}"}) for n in range(8)],
     "card_had_fraud": [
         money(fields={"card": "c"}, label="fraud"),

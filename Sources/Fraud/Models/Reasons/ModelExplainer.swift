@@ -59,7 +59,8 @@ package struct ModelExplainer {
         var topics = Set(Findings(event, observation, history: history).all.map(\.topic))
         guard observation.modelFeatures[.count1h] > 1 || topics.contains(.cards) else { return false }
         let hasDeclines = observation.features[.declines1h] > 0 || observation.features[.declinedOrders24h] > 0
-        if !hasDeclines { topics.remove(.cards) }
+        // The merchant's busy day, or an unusual hour, says too little to turn several cards into a block.
+        if !hasDeclines, topics.contains(.cards) { topics.subtract([.cards, .merchant, .timeOfDay]) }
         guard topics.isSubset(of: [.pace, .customer]) else { return false }
         guard !heldModel.value.ownInputs.isEmpty else { return true }
         let evidence = evidence(row)
