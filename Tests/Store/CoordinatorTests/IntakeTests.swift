@@ -47,6 +47,7 @@ import Testing
         #""ip":"0.0.0.0""#, #""reference":"undefined""#, #""country":"XX""#, #""fields":{"card":"null"}"#,
         #""ip":"10.0.0.5""#, #""ip":"::ffff:172.31.0.1""#, #""ip":"100.64.0.1""#, #""ip":"fd00::1""#,
         #""fields":{"card":"None","email":"n/a","shipping_address":"-","card_id":0,"customer_email":false}"#,
+        #""fields":{"shipping_address":"None, None None"}"#, #""fields":{"shipping_address":", ,"}"#,
     ])
     func `a placeholder is absent`(member: String) throws {
         #expect(try prepared(member).transaction == parse().transaction)
@@ -56,6 +57,7 @@ import Testing
         #""user_id":100"#, #""user_id":"Nan""#, #""user_id":"guest-7""#, #""merchant_id":0"#, #""reference":0"#,
         #""ip":"192.0.2.1""#, #""ip":"2001:db8::1""#, #""ip":"172.32.0.1""#, #""country":"NA""#,
         #""fields":{"a":0,"b":"NA","c":false,"d":"none","e":"Null","f":"0"}"#,
+        #""fields":{"shipping_address":"None, 1 High Street","note":"None None"}"#,
     ])
     func `a real value stays`(member: String) throws { #expect(try prepared(member) == parse(member)) }
 

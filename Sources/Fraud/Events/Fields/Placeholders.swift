@@ -30,12 +30,15 @@ public struct Placeholders: Sendable, Equatable {
     /// In the order of `Field.allCases`.
     private let matchers: [(field: Field, matcher: PlaceholderMatcher)]
     private let detailMatcher: PlaceholderMatcher
+    /// False while there are no such values, as before version 0.6.
+    private let joinsMissingDetails: Bool
     private let ownMatchers: [(name: [UInt8], matcher: PlaceholderMatcher)]
 
     public init(_ values: [String: [String]]) {
         self.values = values.mapValues { Set($0).sorted() }
         matchers = Field.allCases.map { ($0, PlaceholderMatcher(values[$0.rawValue] ?? [], takesRanges: $0 == .ip)) }
         detailMatcher = PlaceholderMatcher(values[Field.sharedDetails.rawValue] ?? [], takesRanges: false)
+        joinsMissingDetails = values[Field.sharedDetails.rawValue]?.isEmpty == false
         ownMatchers = values.filter { $0.key.hasPrefix(Self.ownPrefix) }.map { name, values in
             (Array(name.utf8.dropFirst(Self.ownPrefix.count)), PlaceholderMatcher(values, takesRanges: false))
         }
@@ -71,7 +74,21 @@ public struct Placeholders: Sendable, Equatable {
     }
 
     private func contains(_ value: UnsafeRawBufferPointer, inOwnField name: UnsafeRawBufferPointer) -> Bool {
-        matcher(ofOwn: name).matches(value) || detailMatcher.matches(value) && SharedDetail(field: name) != nil
+        matcher(ofOwn: name).matches(value) || isMissingDetail(value) && SharedDetail(field: name) != nil
+    }
+
+    /// A program that joins the missing parts of an address writes "None None" or ", ,".
+    private func isMissingDetail(_ value: UnsafeRawBufferPointer) -> Bool {
+        if detailMatcher.matches(value) { return true }
+        func isSeparator(_ byte: UInt8) -> Bool { byte == UInt8(ascii: " ") || byte == UInt8(ascii: ",") }
+        guard joinsMissingDetails, value.contains(where: isSeparator) else { return false }
+        var rest = value.drop(while: isSeparator)
+        while !rest.isEmpty {
+            let word = rest.prefix { !isSeparator($0) }
+            guard detailMatcher.matches(UnsafeRawBufferPointer(rebasing: word)) else { return false }
+            rest = rest[word.endIndex...].drop(while: isSeparator)
+        }
+        return true
     }
 
     private func matcher(of field: Field) -> PlaceholderMatcher { matchers.first { $0.field == field }!.matcher }
@@ -100,11 +117,12 @@ extension Placeholders {
             "10.0.0.0/8", "100.64.0.0/10", "169.254.0.0/16", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7", "fe80::/10",
         ]
         values[Field.sharedDetails.rawValue] =
-            ["0", "-1", "-", "--", "---", ".", "?", "#N/A", "<NA>", "Not Available", "Not Provided", "No Card"]
+            ["0", "-1", "-", "--", "---", ".", "?", "#N/A", "<NA>", "****", "none@none.com"]
+            + ["Not Applicable", "Not Available", "Not Provided", "No Card", "PayPal"]
             + Self.spellings(
                 "none", "null", "nil", "nan", "n/a", "n.a.", "na", "unknown", "undefined", "false", "empty", "blank",
                 "missing", "not available", "not applicable", "not provided", "not set", "no card", "no_card", "nocard",
-                "no address", "no email")
+                "no address", "no shipping", "pickup", "no email", "noemail", "xxxx", "paypal")
         return Placeholders(values)
     }
 
