@@ -49,6 +49,33 @@ import Testing
         }
     }
 
+    @Test func `is made if it stops one customer, however many of the payments are theirs`() async throws {
+        try await TestGateway.run(on: .own) { gateway in
+            let users = Array(repeating: "eve", count: 6) + ["ada", "bob"]
+            let lines = users.map { TestGateway.document(["user_id": "\"\($0)\""]) }
+            try #require(try await gateway.postBatch(lines.joined(separator: "\n")).status == 202)
+            try await gateway.send("PUT", "/lists/blocked_users", #"{"kind":"user","entries":["eve"]}"#)
+            let others = #"{"kind":"user","entries":["eve","ada","bob"]}"#
+            #expect(try await gateway.administer("PUT", "/lists/blocked_users", others).status == 409)
+        }
+    }
+
+    @Test func `is refused if it leaves no rule, or little of a list, although no payment shows it`() async throws {
+        try await TestGateway.run(on: .own) { gateway in
+            let list = "/lists/blocked_users"
+            try await gateway.send("PUT", list, #"{"kind":"user","entries":["a","b","c","d","e","f"]}"#)
+            let changes = [
+                ("PUT", "/rules", #"{"rules":"rules: []"}"#, "no rule would decide any more"),
+                ("PUT", list, #"{"kind":"user","entries":["g"]}"#, "has 6 entries, and would have 1"),
+            ]
+            for (method, path, body, words) in changes {
+                let refusal = try await gateway.administer(method, path, body)
+                #expect(refusal.status == 409 && refusal.text.contains(words), "\(refusal.text)")
+            }
+            #expect(try await gateway.request("DELETE", list).status == 409)
+        }
+    }
+
     @Test func `does not undo what a colleague has added since the text was read`() async throws {
         try await TestGateway.run(on: .own) { gateway in
             func put(_ text: String) async throws -> TestResponse {

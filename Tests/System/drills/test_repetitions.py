@@ -270,4 +270,4 @@ def lasting(route, answer):
         "POST /transactions/batch": ("accepted", "duplicates"),
         "POST /users/{id}/erasure": ("complete", "waiting_for_nodes", "waiting_for_backup"),
     }
-    return {k: v for k, v in answer.items() if k not in passing.get(route, ())}
+    return {k: v for k, v in answer.items() if k not in ("trial", *passing.get(route, ()))}

@@ -1,6 +1,7 @@
 public import API
 import Basics
 public import Coordinator
+import Detection
 import Glibc
 import Ledger
 import LedgerStore
@@ -17,6 +18,24 @@ extension RegistryService {
         public var canAlterDecisions: Bool {
             changed.revision != today.revision && change.list.map(today.reads(list:)) != false
         }
+
+        /// The protection that the change throws away, although no recent payment may have needed it.
+        fileprivate var losses: [RuleWarning] {
+            let detail: String
+            switch change {
+            case .putRules where today.program.hasLiveRule && !changed.program.hasLiveRule:
+                detail = "no rule would decide any more"
+            case .putList(let name, _, _, _, _), .deleteList(let name):
+                let before = today.list(name)?.count ?? 0
+                let after = changed.list(name)?.count ?? 0
+                guard before - after >= Self.leastLostEntries, 2 * after < before else { return [] }
+                detail = "the list \(name) has \(before) entries, and would have \(after)"
+            default: return []
+            }
+            return [RuleWarning(line: 1, column: nil, detail: detail)]
+        }
+
+        private static let leastLostEntries = 5
     }
 
     /// Throws what the change itself would be refused with.
@@ -57,8 +76,8 @@ extension RegistryService {
             Result { try payments.trial(of: candidate.changed, beside: candidate.today, sealer: sealer) }
         }
         var trial = try result.mapError { BackendError.internal("the change can't be tried: \($0)") }.get()
-        let doubts = Self.doubts(about: candidate.change, in: candidate.today)
-        trial.warnings = doubts + candidate.entryWarnings
+        let doubts = Self.doubts(about: candidate.change, in: candidate.today) + candidate.losses
+        trial.warnings += doubts + candidate.entryWarnings
         trial.needsConfirmation = trial.drastic || !trial.notTried.isEmpty || !doubts.isEmpty
         return trial
     }
@@ -80,6 +99,10 @@ extension RegistryService {
             }
         }
     }
+}
+
+extension RuleProgram {
+    fileprivate var hasLiveRule: Bool { rules.contains { $0.mode == .live } }
 }
 
 extension RegistryChange {

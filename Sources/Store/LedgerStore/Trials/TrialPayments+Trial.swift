@@ -12,14 +12,18 @@ package import Security
 extension TrialPayments {
     /// A change is drastic if it is stricter for one payment in so many. Ordinary rules stop about one in 200.
     private static let drasticOneIn = 50
-    /// Fewer payments than this may be one fraudster's.
+    /// Fewer customers than this may be one fraudster's accounts, and fewer stopped payments one fraudster's attempts.
     private static let leastEvidence = 5
 
     private struct Result {
         let decision: Decision
         /// A rule has approved the payment.
         let isTrusted: Bool
+        /// A guest counts by device, or else alone.
+        let customer: UInt64
     }
+
+    private static func customers(in payments: [(Result, Result)]) -> Int { Set(payments.map(\.0.customer)).count }
 
     package func trial(
         of changed: DetectionRegistry, beside today: DetectionRegistry, sealer: Sealer
@@ -37,15 +41,25 @@ extension TrialPayments {
         trial.payments = after.count
         trial.today = ChangeTrial.Decisions(before.map(\.decision))
         trial.withChange = ChangeTrial.Decisions(after.map(\.decision))
-        trial.stricter = zip(before, after).count { old, new in
+        let compared = Array(zip(before, after))
+        let stricter = compared.filter { old, new in
             new.decision != old.decision && (old.decision == .approve || new.decision == .block)
         }
-        let stopsMany = trial.stricter >= Self.leastEvidence && trial.stricter * Self.drasticOneIn >= trial.payments
-        let endsProtection = trial.today.stopped >= Self.leastEvidence && trial.withChange.stopped == 0
+        trial.stricter = stricter.count
+        let everybody = Self.customers(in: compared)
+        let hit = Self.customers(in: stricter)
+        let stopsMany = hit >= Self.leastEvidence && trial.stricter * Self.drasticOneIn >= trial.payments
+        let stopsMost = hit > 1 && 2 * hit > everybody
+        let endsProtection =
+            trial.today.stopped >= Self.leastEvidence && 4 * trial.withChange.stopped < trial.today.stopped
         // A small shop may have had no payment to stop, and would lose its protection all the same.
-        let newlyTrusted = zip(before, after).count { old, new in new.isTrusted && !old.isTrusted }
-        let trustsMost = newlyTrusted >= Self.leastEvidence && 2 * newlyTrusted > trial.payments
-        trial.drastic = stopsMany || endsProtection || trustsMost
+        let trusted = compared.filter { old, new in new.isTrusted && !old.isTrusted }
+        let trustsMost = Self.customers(in: trusted) > 1 && 2 * trusted.count > trial.payments
+        if trustsMost {
+            let detail = "a rule would approve \(trusted.count) of these payments, whatever speaks against them"
+            trial.warnings = [RuleWarning(line: 1, column: nil, detail: detail)]
+        }
+        trial.drastic = stopsMany || stopsMost || endsProtection || trustsMost
         trial.notTried = try valuesWithoutHistory(in: changed.program, beside: today.program, events)
         return trial
     }
@@ -79,7 +93,9 @@ extension TrialPayments {
                 let isTrusted = assessment.fired.rules(of: registry.program).contains {
                     $0.mode == .live && $0.decision == .approve
                 }
-                results.append(Result(decision: assessment.decision, isTrusted: isTrusted))
+                let guest = event.deviceKey == 0 ? UInt64(index) : event.deviceKey
+                let customer = event.userKey == 0 ? guest : event.userKey
+                results.append(Result(decision: assessment.decision, isTrusted: isTrusted, customer: customer))
             }
             replay.settle(encounter, as: payment.ruling)
             guard let verdict = payment.verdict else { continue }
