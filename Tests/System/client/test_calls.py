@@ -209,7 +209,7 @@ class Calls(MockTest):
         self.assertEqual(self.nodes.seen, [])
 
     def test_nothing_that_a_customer_types_keeps_a_payment_from_the_node(self) -> None:
-        client, huge, cut = self.client(OK), "😀" * (1 << 20), "😀" * 1025
+        client, huge, cut = self.client(OK), "😀" * (1 << 20), "😀" * 2050
         deep: list[object] = []
         for _ in range(100_000):
             deep = [deep]
@@ -219,6 +219,10 @@ class Calls(MockTest):
         self.do(client.payments.decide(payment(user_id=huge, fields=lost | odd | {"huge": huge})))
         sent = self.nodes.seen[0].lines[0]
         self.assertEqual((sent["user_id"], sent["fields"]), (cut, odd | {"huge": cut}))
+
+        email = " " * 9000 + "bad+" + "t" * 9000 + "@example.org"
+        self.do(client.payments.decide(payment(fields={"email": email})))
+        self.assertEqual(self.nodes.seen.pop().lines[0]["fields"]["email"], "bad+" + "t" * 2034 + "@example.org")
 
         notes = {f"note_{index}": cut for index in range(200)}
         self.do(client.payments.submit(payment(fields=notes | {"card": "fp_1"})))

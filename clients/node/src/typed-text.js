@@ -13,13 +13,23 @@ const MAX_FIELDS_BYTES = 48 << 10
 // A cut or a loss would change the payment's meaning, so the node gets these as they are.
 const EXACT = ['amount', 'currency', 'kind', 'outcome', 'transaction_id', 'occurred_at']
 
+/**
+ * Keeps all that a node would: it ignores the spaces around a text, and cuts out its middle.
+ * @param {string} value
+ */
+function cut(value) {
+  // A character has up to two code units.
+  const unitsOfEnd = 2 * MAX_CHARACTERS
+  const text = value.length > 2 * unitsOfEnd ? value.trim() : value
+  if (text.length <= 2 * unitsOfEnd) return text
+  const beginning = [...text.slice(0, unitsOfEnd)].slice(0, MAX_CHARACTERS)
+  const end = [...text.slice(-unitsOfEnd)].slice(-MAX_CHARACTERS)
+  return [...beginning, ...end].join('')
+}
+
 /** @type {(value: unknown) => unknown} Undefined if the value can't be sent. */
 function usable(value) {
-  if (typeof value === 'string') {
-    if (value.length <= MAX_CHARACTERS) return value
-    // A character has up to two code units.
-    return [...value.slice(0, 2 * MAX_CHARACTERS)].slice(0, MAX_CHARACTERS).join('')
-  }
+  if (typeof value === 'string') return cut(value)
   try {
     return encode(value ?? null).length <= MAX_CHARACTERS ? value : undefined
   } catch {

@@ -42,13 +42,17 @@ test('wrong arguments send nothing', async t => {
 test('nothing that a customer types keeps a payment from the node', async t => {
   const { client, seen } = await mockNodes(t)
   const huge = '😀'.repeat(1 << 20)
-  const cut = '😀'.repeat(1025)
+  const cut = '😀'.repeat(2050)
   const deep = JSON.parse('['.repeat(100_000) + ']'.repeat(100_000))
   const lost = { nan: NaN, far: -Infinity, rounded: 1e30, day: new Date(''), list: [huge], deep, [huge]: 'a' }
   const odd = { half: '\ud83d', nul: 'a\0b', nested: { a: 1 } }
   await client.payments.decide({ ...payment(), user_id: huge, location: [NaN], fields: { ...lost, ...odd, huge } })
   const { user_id, location, fields } = JSON.parse(seen[0].body)
   assert.deepEqual([user_id, location, fields], [cut, undefined, { ...odd, huge: cut }])
+
+  const email = `${' '.repeat(9000)}bad+${'t'.repeat(9000)}@example.org`
+  await client.payments.decide({ ...payment(), fields: { email } })
+  assert.match(JSON.parse(seen.pop().body).fields.email, /^bad\+t{2034}@example\.org$/)
 
   const notes = Object.fromEntries(Array.from({ length: 2000 }, (_, index) => [`note_${index}`, cut]))
   await client.payments.dryRun({ ...payment(), fields: { ...notes, card: 'fp_1' } })

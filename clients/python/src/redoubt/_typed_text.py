@@ -21,12 +21,21 @@ _MAX_FIELDS_BYTES = 48 << 10
 _EXACT = frozenset(("amount", "currency", "kind", "outcome", "transaction_id", "occurred_at"))
 
 
+def _cut(value: str) -> str:
+    """Keeps all that a node would: it ignores the spaces around a text, and cuts out its middle."""
+    if len(value) > 2 * _MAX_CHARACTERS:
+        value = value.strip()
+    if len(value) <= 2 * _MAX_CHARACTERS:
+        return value
+    return value[:_MAX_CHARACTERS] + value[-_MAX_CHARACTERS:]
+
+
 def _value(value: object) -> object:
     """None if the value can't be sent."""
     if isinstance(value, Decimal):
         value = text(value) if value.is_finite() else None
     if isinstance(value, str):
-        return value[:_MAX_CHARACTERS]
+        return _cut(value)
     try:
         return value if len(encode(value)) <= _MAX_CHARACTERS else None
     except (ValueError, RecursionError):
