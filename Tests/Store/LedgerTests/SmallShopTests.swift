@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 @Suite struct `A small shop` {
-    /// Its points make every payment doubtful.
+    /// The points of its only rule make every payment doubtful.
     private func shop(_ limit: AlertLimit, points: Double = 0.6) throws -> Business {
         let business = try Business("rules: [{id: doubt, when: 'true', points: \(points)}]")
         try business.change(RegistryChange.setAlertLimit(limit))

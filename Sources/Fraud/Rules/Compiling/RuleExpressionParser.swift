@@ -51,7 +51,7 @@ struct RuleExpressionParser {
         var ceiling: (value: Double, cause: CeilingCause)?
         /// Nil unless it is money.
         var unit: MoneyUnit?
-        /// Its value, if it is computed from numbers without a currency and nothing else.
+        /// The operand's value, if it is computed from numbers without a currency and nothing else.
         var bareNumber: Double?
         /// It is a condition that holds only for currencies which the text names.
         var namesCurrency = false
