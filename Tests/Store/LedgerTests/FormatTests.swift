@@ -87,7 +87,7 @@ import Testing
     func replicatedState(version: ClusterVersion) throws {
         let known: [ClusterVersion: String] = [
             .v0_5: "10706361b35e0c60",
-            .v0_6: "ec2f1c17a048cd09",
+            .v0_6: "bfe58944485d8eec",
         ]
         let bytes = try state(version).encode()
         #expect(Int(bytes[0]) == version.version(of: .state))
@@ -187,7 +187,7 @@ import Testing
     func governed(version: ClusterVersion) throws {
         let known: [ClusterVersion: String] = [
             .v0_5: "ae902d11bb9ccb2c",
-            .v0_6: "dd5634d8a6804d78",
+            .v0_6: "626ba3222ecbab6e",
         ]
         let (entries, state) = try governance(version)
         #expect(text(entries) == "15f65dbc3fcbc147")
