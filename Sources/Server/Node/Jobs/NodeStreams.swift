@@ -96,7 +96,7 @@ extension NodeBackend {
     }
 
     private func worker() throws(BackendError) -> StreamWorker {
-        guard let streams else { throw .notFound(what: "a topic: this node is not configured for Kafka") }
+        guard let streams else { throw .notFound(what: "topic: this node is not configured for Kafka") }
         return streams.worker
     }
 }

@@ -77,7 +77,7 @@ public struct RuleService: LedgerService {
         // restored.
         let target = version ?? history.first { $0.version < (active.restores ?? active.version) }?.version
         guard let target, let found = history.first(where: { $0.version == target }) else {
-            throw .notFound(what: version.map { "rules version \($0)" } ?? "an earlier version of the rules")
+            throw .notFound(what: version.map { "rules version \($0)" } ?? "earlier version of the rules")
         }
         return .putRules(
             text: found.rules ?? "", comment: "roll back to version \(target)", restores: target,

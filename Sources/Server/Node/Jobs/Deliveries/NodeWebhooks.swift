@@ -32,7 +32,7 @@ extension NodeBackend {
         let format = state.webhooks[name]?.subscription.format ?? .json
         let wanted = failures.filter { position == nil || $0.position == position }.prefix(Self.replayLimit)
         guard !wanted.isEmpty || position == nil else {
-            throw .notFound(what: "a delivery of webhook \"\(name)\" that was given up there")
+            throw .notFound(what: "delivery of webhook \"\(name)\" that was given up there")
         }
         var given: [GivenUpDelivery] = []
         var deleted = 0

@@ -184,7 +184,7 @@ extension NodeBackend {
         async throws(BackendError) -> LetterReplayAnswer
     {
         guard let kafka = configuration.kafka else {
-            throw .notFound(what: "a topic: this node is not configured for Kafka")
+            throw .notFound(what: "topic: this node is not configured for Kafka")
         }
         var replay = DeadLetterReplay(coordinator, kafka, author: author)
         return try await replay.run(after: position, topic: topic, isDryRun: isDryRun)
