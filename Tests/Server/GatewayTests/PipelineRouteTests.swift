@@ -71,6 +71,7 @@ struct PipelineRouteTests {
     @Test("No counter is exact while reading has a problem")
     func counters() async throws {
         try await TestGateway.run(on: .own) { gateway in
+            try await gateway.removeRules()
             try await gateway.send("PUT", "/rules", #"{"rules":"{counters: {c: {by: user, within: 1d}}, rules: []}"}"#)
             for hasProblem in [false, true] {
                 gateway.backend.state.withLock { $0.mayLackStreamedPayments = hasProblem }
@@ -87,7 +88,7 @@ struct PipelineRouteTests {
             #expect(try await gateway.request("POST", "/pipeline/resume").text == #"{"paused":false}"#)
             #expect(gateway.backend.calls == [.pause(true), .pause(false)])
             gateway.backend.state.withLock {
-                $0.failure = .notFound(what: "a topic: this node is not configured for Kafka")
+                $0.failure = .notFound(what: "topic: this node is not configured for Kafka")
             }
             #expect(try await gateway.request("POST", "/pipeline/pause").status == 404)
         }

@@ -52,6 +52,7 @@ struct PreconditionTests {
     @Test("Rules take a weak tag, and lists of tags")
     func rules() async throws {
         try await TestGateway.run(on: .own) { gateway in
+            try await gateway.removeRules()
             for (number, (field, expected)) in [
                 ("If-Match: W/\"{tag}\"", 200), ("If-Match: W/\"999\"", 412), ("If-Match: *", 200),
                 ("If-Match: \"999\", \"{tag}\"", 200), ("If-Match: \"998\", \"999\"", 412), ("If-None-Match: *", 412),

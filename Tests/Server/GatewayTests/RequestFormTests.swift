@@ -119,6 +119,7 @@ struct RequestFormTests {
             let labels = try await gateway.request(
                 "POST", "/labels", headers: [Self.lines], body: Array((mark + label).utf8))
             #expect(try labels.json()["accepted"] as? Int == 1)
+            try await gateway.removeRules()
             let rules = try await gateway.request(
                 "PUT", "/rules", headers: ["Content-Type: application/yaml"], body: Array((mark + "rules: []\n").utf8))
             #expect(rules.status == 200)

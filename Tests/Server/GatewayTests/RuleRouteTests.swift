@@ -26,7 +26,7 @@ struct RuleRouteTests {
         try await TestGateway.run(on: .own) { gateway in
             let wrapped = try await put(
                 gateway, #"{"rules":"rules: []\n","comment":"more"}"#, type: "application/json",
-                headers: ["If-Match: *"])
+                headers: ["If-Match: *", "Redoubt-Confirm: true"])
             let first = try #require(wrapped.headers["etag"])
             #expect(try await gateway.get("/rules")["comment"] as? String == "more")
             let plain = try await put(gateway, Self.rules, query: "?comment=a%20word", headers: ["If-Match: \(first)"])
@@ -134,7 +134,7 @@ struct RuleRouteTests {
     func rollback() async throws {
         try await TestGateway.run(on: .own) { gateway in
             let texts = (1...3).map { "rules: [] # \($0)\n" }
-            for text in texts { _ = try await put(gateway, text) }
+            for text in texts { _ = try await put(gateway, text, headers: ["Redoubt-Confirm: true"]) }
             for (body, text) in [("", texts[1]), ("{}", texts[0]), (#"{"version":3}"#, texts[2])] {
                 try await gateway.send("POST", "/rules/rollback", body)
                 #expect(try await gateway.get("/rules")["rules"] as? String == text, "\(body)")

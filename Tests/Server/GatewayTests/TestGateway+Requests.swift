@@ -27,6 +27,14 @@ extension TestGateway {
         try await get(target).objects(array).map { try #require($0[member] as? String) }
     }
 
+    /// Without the standard rules, a test can put a text without rules and needs no confirmation.
+    func removeRules() async throws {
+        let response = try await request(
+            "PUT", "/rules", headers: ["Content-Type: application/yaml", "Redoubt-Confirm: true"],
+            body: Array("rules: []".utf8))
+        try #require(response.status == 200, "\(response.text)")
+    }
+
     /// Payments above 100 EUR are reviewed from now on, and those above 1,000 EUR blocked.
     func alertOnLargePayments() async throws {
         let rules =

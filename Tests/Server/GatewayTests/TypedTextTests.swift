@@ -45,6 +45,7 @@ import Testing
     func `a payment gets a decision, and a blocked customer is blocked`(seed: UInt64) async throws {
         try await TestGateway.run(on: .own) { gateway in
             var random = SeededRandom(seed: seed)
+            try await gateway.removeRules()
             try await gateway.send("PUT", "/rules", #"{"rules":"{fields: {contact: email}, rules: []}"}"#)
             for (kind, value) in [("user", "eve"), ("fields.contact", "mallory@example.org")] {
                 try await gateway.send(

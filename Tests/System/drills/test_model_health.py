@@ -43,7 +43,7 @@ class ModelHealth(ClusterTest):
             writer.writerows(rows)
         days = f"{rows[0]['occurred_at'][:10]}..{rows[-1]['occurred_at'][:10]}"
         self.nodes.run(PROGRAM, "train", "--data", data, "--rules", rules, "--train", days, "--output", model)
-        self.nodes.redoubt("rules", "put", rules)
+        self.nodes.redoubt("rules", "put", rules, "--yes")
         self.model = self.nodes.redoubt("model", "push", model, "--activate")["model"]
 
     def pay(self, *days, **changes):

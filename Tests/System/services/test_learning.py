@@ -31,7 +31,7 @@ class Learning(ClusterTest):
         for first in range(0, logins, 500):
             events = ({"kind": "login", "user_id": f"visitor-{first + number}"} for number in range(500))
             cluster.ask("POST", "/transactions/batch", "\n".join(map(json.dumps, events)))
-        self.assertEqual(cluster.request("PUT", "/rules", RULES, {"Content-Type": "application/yaml"})[0], 200)
+        cluster.ask("PUT", "/rules", json.dumps({"rules": RULES}), confirms=True)
         cluster.ask("POST", "/transactions/batch", "\n".join(map(json.dumps, history())))
         for number in range(0, 300, 10):
             cluster.ask("POST", f"/transactions/order-{number}/label", '{"label": "fraud"}')

@@ -23,19 +23,20 @@ extension RegistryService {
         fileprivate var losses: [RuleWarning] {
             let detail: String
             switch change {
-            case .putRules where today.program.hasLiveRule && !changed.program.hasLiveRule:
+            case .putRules where today.program.liveRules >= Self.leastLost && changed.program.liveRules == 0:
                 detail = "no rule would decide any more"
             case .putList(let name, _, _, _, _), .deleteList(let name):
                 let before = today.list(name)?.count ?? 0
                 let after = changed.list(name)?.count ?? 0
-                guard before - after >= Self.leastLostEntries, 2 * after < before else { return [] }
+                guard before - after >= Self.leastLost, 2 * after < before else { return [] }
                 detail = "the list \(name) has \(before) entries, and would have \(after)"
             default: return []
             }
             return [RuleWarning(line: 1, column: nil, detail: detail)]
         }
 
-        private static let leastLostEntries = 5
+        /// Whoever removes fewer rules or entries has them in view.
+        private static let leastLost = 5
     }
 
     /// Throws what the change itself would be refused with.
@@ -102,7 +103,7 @@ extension RegistryService {
 }
 
 extension RuleProgram {
-    fileprivate var hasLiveRule: Bool { rules.contains { $0.mode == .live } }
+    fileprivate var liveRules: Int { rules.count { $0.mode == .live } }
 }
 
 extension RegistryChange {

@@ -14,6 +14,8 @@ extension TrialPayments {
     private static let drasticOneIn = 50
     /// Fewer customers than this may be one fraudster's accounts, and fewer stopped payments one fraudster's attempts.
     private static let leastEvidence = 5
+    /// So many payments that pass today are a key customer's rather than a fraudster's.
+    private static let paymentsOfKeyCustomer = 100
 
     private struct Result {
         let decision: Decision
@@ -49,7 +51,7 @@ extension TrialPayments {
         let everybody = Self.customers(in: compared)
         let hit = Self.customers(in: stricter)
         let stopsMany = hit >= Self.leastEvidence && trial.stricter * Self.drasticOneIn >= trial.payments
-        let stopsMost = hit > 1 && 2 * hit > everybody
+        let stopsMost = hit > 1 && 2 * hit > everybody || trial.stricter >= Self.paymentsOfKeyCustomer
         let endsProtection =
             trial.today.stopped >= Self.leastEvidence && 4 * trial.withChange.stopped < trial.today.stopped
         // A small shop may have had no payment to stop, and would lose its protection all the same.
