@@ -241,7 +241,11 @@ public final class Detector {
                 var claim = byScores.claim
                 // Without a model any points compete, and most are too few for a review.
                 if scores == nil, byScores.decision == .approve { turn.hasFloor = false }
-                if turn.hasFloor { claim.weighLoss(euros: event.amountEuros, isBelowFloor: budget.isBelowFloor(turn)) }
+                if turn.hasFloor {
+                    claim.weighLoss(
+                        euros: event.amountEuros, payment.pointee.observation.features,
+                        isBelowFloor: budget.isBelowFloor(turn))
+                }
                 if turn.ranking == .expectedLoss {
                     claim.rankByExpectedLoss(
                         euros: event.amountEuros, payment.pointee.observation.features, isAttack: isAttack)

@@ -67,10 +67,13 @@ package struct BudgetClaim {
         draw = 0
     }
 
-    /// Strengthens the claim of a suspicious payment that is likely to lose much money. A young shop's model knows too little
-    /// to doubt a first order, however large it is.
-    package mutating func weighLoss(euros: @autoclosure () -> Double, isBelowFloor: @autoclosure () -> Bool) {
-        guard suspicion == .faint || suspicion == .doubtful else { return }
+    /// Strengthens the claim of a suspicious payment that is likely to lose much money. For a customer's first payment a faint
+    /// suspicion is enough, because the model knows too little to doubt it, however large it is.
+    package mutating func weighLoss(
+        euros: @autoclosure () -> Double, _ features: borrowing FeatureVector, isBelowFloor: @autoclosure () -> Bool
+    ) {
+        let hasEarlierPayments = features[.userPayments] > 0
+        guard suspicion == .doubtful || suspicion == .faint && !hasEarlierPayments else { return }
         let loss = score * Float(euros())
         if loss >= Self.largeLossEuros {
             suspicion = .clear
