@@ -48,8 +48,8 @@ package struct BatchSummary: Sendable {
         package var what: String
     }
 
-    /// With fewer seeds a fault may be missing by chance.
-    private static let seedsForCoverage = 200
+    /// The rarest events come in one seed of a hundred, so a smaller batch of random seeds may lack one by chance.
+    private static let seedsForCoverage = 2_000
 
     /// See `Subject`.
     package let counted: [String]?
@@ -81,8 +81,10 @@ package struct BatchSummary: Sendable {
     package var ratio: Double { wallSeconds > 0 ? simulatedSeconds / wallSeconds : 0 }
 
     /// Faults and events that any large batch should contain, and this one does not: it proves less than it seems to.
-    package var unexercised: [String] {
-        guard seeds >= Self.seedsForCoverage else { return [] }
+    package var unexercised: [String] { seeds >= Self.seedsForCoverage ? absent : [] }
+
+    /// The faults and events that did not happen, whatever the batch's size.
+    package var absent: [String] {
         if let counted { return counted.filter { coverage.counts[$0] == nil } }
         return FaultKind.allCases.filter { coverage.exercised($0) == 0 }.map { "fault \($0)" }
             + CoverageEvent.allCases.filter { coverage[$0] == 0 }.map { "event \($0)" }

@@ -10,7 +10,7 @@ struct SimulationTests {
         let summary = batch.run()
         for failure in summary.failures { Issue.record("seed \(failure.seed): \(failure.what)") }
         #expect(summary.seeds == 300)
-        #expect(summary.unexercised.isEmpty, "never exercised: \(summary.unexercised)")
+        #expect(summary.absent.isEmpty, "never exercised: \(summary.absent)")
         #expect(summary.undecided == 0)
     }
 
