@@ -30,7 +30,8 @@ struct OwnColumns {
     private static let doubtfulGaps: Set = ["NA", "N/A", "n/a", "None", "-"]
 
     private static func isSecret(_ key: String) -> Bool {
-        key.contains(#/password|secret|securitycode|cv[vc]2?(code)?$|(card|^cc)(number|num|no)$|^(card)?p[ia]n$/#)
+        key.contains(#/password|secret|^pin$/#) || CardData.namesSecurityCode(key.utf8)
+            || CardData.namesNumber(key.utf8)
     }
 
     init(_ columns: TableColumns, _ options: ReadingOptions) {
@@ -96,7 +97,7 @@ struct OwnColumns {
         return name.contains(where: \.isLetter) ? String(name) : nil
     }
 
-    /// Those that have a value. They are within the limits of the API, unless the row is live.
+    /// The row's own fields that have a value. They are within the limits of the API, unless the row is live.
     func fields(of row: TableRow, in table: MappedTable, object: String?, unread: [ColumnRole]) throws(TableError)
         -> [OwnFields.Field]
     {

@@ -50,6 +50,46 @@ package enum SharedDetail: Int, CaseIterable, Sendable {
     }
 }
 
+extension SharedDetail {
+    /// The keyed hash by which payments with this value are found. All spellings of a mailbox have the same, and only
+    /// cards are compared with their case.
+    package func searchKey(of value: String, _ hash: SipHash) -> UInt64 {
+        var value = value
+        return value.withUTF8 { searchKey(of: UnsafeRawBufferPointer($0), hash) }
+    }
+
+    fileprivate func searchKey(of value: UnsafeRawBufferPointer, _ hash: SipHash) -> UInt64 {
+        guard self != .card else { return hash.key(ofBytes: value) }
+        let text = ArraySlice(value).lowercased
+        return hash.key(of: (self == .email ? Mailbox.spelling(of: text) : nil) ?? text)
+    }
+}
+
+/// The `SharedDetail.searchKey` of each own field of a payment that is a card, an e-mail address or a delivery address.
+package struct DetailKeys: Equatable, Sendable, RandomAccessCollection {
+    /// There is room for every name that `SharedDetail` knows.
+    private var keys = SIMD8<UInt64>.zero
+    package private(set) var endIndex = 0
+
+    package var startIndex: Int { 0 }
+    package subscript(index: Int) -> UInt64 { keys[index] }
+
+    package init() {}
+
+    /// - Parameter fields: the valid bytes of `OwnFields`.
+    package init(fields: UnsafeRawBufferPointer, _ hash: SipHash) {
+        OwnFields.forEach(in: fields) { name, value in
+            guard !value.isEmpty, endIndex < keys.scalarCount, let detail = SharedDetail(field: name) else { return }
+            keys[endIndex] = detail.searchKey(of: value, hash)
+            endIndex += 1
+        }
+    }
+
+    package init(_ fields: OwnFields, _ hash: SipHash) {
+        self = fields.bytes.withUnsafeBytes { DetailKeys(fields: $0, hash) }
+    }
+}
+
 extension OwnFields {
     /// The field that holds this detail. Of several the last counts, as in `PaymentEvent.setDetails`.
     package func field(of detail: SharedDetail) -> Field? {
@@ -62,7 +102,7 @@ extension PaymentEvent {
     package mutating func setDetails(from fields: UnsafeRawBufferPointer, _ hash: SipHash) {
         OwnFields.forEach(in: fields) { name, value in
             guard !value.isEmpty, let detail = SharedDetail(field: name) else { return }
-            guard detail != .card else { return detailKeys[detail.rawValue] = hash.hash64(value) }
+            guard detail != .card else { return detailKeys[detail.rawValue] = hash.key(ofBytes: value) }
             let text = ArraySlice(value).lowercased
             detailKeys[detail.rawValue] = hash.key(of: text)
             if detail == .email { mailboxKey = Mailbox.spelling(of: text).map(hash.key) ?? 0 }

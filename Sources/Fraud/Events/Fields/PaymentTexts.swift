@@ -60,6 +60,7 @@ public final class PaymentTexts: Sendable, Equatable {
 }
 
 extension SipHash {
-    package func key(of text: ArraySlice<UInt8>) -> UInt64 { text.withUnsafeBytes(hash64) }
+    package func key(of text: ArraySlice<UInt8>) -> UInt64 { text.withUnsafeBytes { key(ofBytes: $0) } }
+    func key(ofBytes text: UnsafeRawBufferPointer) -> UInt64 { CardToken.key(in: text) ?? hash64(text) }
     package func key(of number: UInt128) -> UInt64 { withUnsafeBytes(of: number.littleEndian, hash64) }
 }
