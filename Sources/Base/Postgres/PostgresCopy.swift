@@ -138,6 +138,7 @@ public struct BinaryCopyEncoder {
         buffer.appendBigEndian(Int32(-1))
     }
 
+    public mutating func append(_ value: Int16) { appendNumber(value) }
     public mutating func append(_ value: Int32) { appendNumber(value) }
     public mutating func append(_ value: Int64) { appendNumber(value) }
     public mutating func append(_ value: Float) { appendNumber(value.bitPattern) }

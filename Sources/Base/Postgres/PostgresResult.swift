@@ -45,6 +45,10 @@ public final class PostgresResult {
         Float(bitPattern: try integer(row, column, TypeOID.float4))
     }
 
+    public func float8(_ row: Int, _ column: Int) throws(PostgresError) -> Double {
+        Double(bitPattern: try integer(row, column, TypeOID.float8))
+    }
+
     public func uuid(_ row: Int, _ column: Int) throws(PostgresError) -> UInt128 {
         try integer(row, column, TypeOID.uuid)
     }
@@ -121,6 +125,7 @@ enum TypeOID {
     static let int4: UInt32 = 23
     static let text: UInt32 = 25
     static let float4: UInt32 = 700
+    static let float8: UInt32 = 701
     static let byteaArray: UInt32 = 1001
     static let int4Array: UInt32 = 1007
     static let textArray: UInt32 = 1009

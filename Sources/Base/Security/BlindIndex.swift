@@ -4,7 +4,7 @@
 /// Each domain has its own key, so a user and a merchant with the same name get different numbers.
 public struct BlindIndex: Sendable {
     public enum Domain: String, Sendable, CaseIterable {
-        case user, merchant, device, address, idempotencyKey, content, field
+        case user, merchant, device, address, idempotencyKey, content, field, amountMask
     }
 
     private let user: SipHash
@@ -13,6 +13,7 @@ public struct BlindIndex: Sendable {
     private let address: SipHash
     private let idempotencyKey: SipHash
     private let content: SipHash
+    private let amountMask: SipHash
     /// For what counters and lists read of a payment's texts.
     package let field: SipHash
 
@@ -28,6 +29,7 @@ public struct BlindIndex: Sendable {
         address = hash(.address)
         idempotencyKey = hash(.idempotencyKey)
         content = hash(.content)
+        amountMask = hash(.amountMask)
         field = hash(.field)
     }
 
@@ -60,6 +62,7 @@ public struct BlindIndex: Sendable {
         case .idempotencyKey: idempotencyKey
         case .content: content
         case .field: field
+        case .amountMask: amountMask
         }
     }
 }

@@ -121,12 +121,37 @@ public final class Sealer: Sendable {
     public func resealed(_ sealed: [UInt8], associatedData: [UInt8], with id: KeyID) throws -> [UInt8] {
         guard KeyID(ofSealed: sealed) != id else { return sealed }
         let plain = try open(sealed, associatedData: associatedData)
-        let origin = Array("redoubt reseal v1".utf8) + sealed[Layout.keyIDOffset..<Layout.counterOffset]
-        let session = SHA256Digest(of: origin).bytes.prefix(Layout.sessionByteCount)
-        var result = sealed
-        result.replaceSubrange(
-            Layout.keyIDOffset..<Layout.counterOffset,
-            with: withUnsafeBytes(of: id.rawValue.bigEndian, Array.init) + session)
+        let session = Self.session(after: sealed, for: "redoubt reseal v1")
+        return try seal(
+            plain, associatedData, key: id, session: session, counter: sealed.withUnsafeBytes(Layout.counter))
+    }
+
+    /// Seals new content under the key of a sealed `source`. The result depends on the arguments alone, so all nodes get
+    /// the same bytes.
+    ///
+    /// The session is a hash of the source's. The counter is a keyed hash of the content, so two contents do not share a
+    /// nonce.
+    public func seal(_ plain: [UInt8], associatedData: [UInt8], derivedFrom source: [UInt8]) throws -> [UInt8] {
+        guard let id = KeyID(ofSealed: source) else { throw SecurityError.notSealed(reason: "it is too short") }
+        let content = withUnsafeBytes(of: UInt64(associatedData.count).bigEndian, Array.init) + associatedData + plain
+        let counter = content.withUnsafeBytes { blindIndex.index($0, in: .content) }
+        let session = Self.session(after: source, for: "redoubt derive v1")
+        return try seal(plain, associatedData, key: id, session: session, counter: counter)
+    }
+
+    private static func session(after sealed: [UInt8], for purpose: String) -> [UInt8] {
+        let origin = Array(purpose.utf8) + sealed[Layout.keyIDOffset..<Layout.counterOffset]
+        return Array(SHA256Digest(of: origin).bytes.prefix(Layout.sessionByteCount))
+    }
+
+    private func seal(
+        _ plain: [UInt8], _ associatedData: [UInt8], key id: KeyID, session: [UInt8], counter: UInt64
+    ) throws -> [UInt8] {
+        var result = [Layout.version]
+        result += withUnsafeBytes(of: id.rawValue.bigEndian, Array.init)
+        result += session
+        result += withUnsafeBytes(of: counter.bigEndian, Array.init)
+        result += repeatElement(0, count: plain.count + CipherContext.tagByteCount)
         let isSealed = resealing.withLock { $0.encrypt(plain, associatedData, into: &result) }
         guard isSealed else { throw SecurityError.missingKey(id) }
         return result

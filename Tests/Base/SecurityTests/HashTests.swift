@@ -83,7 +83,7 @@ extension SipHash {
                 seen.insert(other.index(text, in: domain))
             }
         }
-        #expect(seen.count == 70)
+        #expect(seen.count == 80)
         #expect(!seen.contains(0))
     }
 }
