@@ -3,6 +3,8 @@ public struct ImportReceipt: Codable, Equatable, Sendable {
     /// New payments, and those that the cluster had already.
     public var payments = 0
     public var duplicates = 0
+    /// Payments from before their customers' erasures, which were left out. Nil if there were none.
+    public var erased: Int?
     /// Labels that took effect.
     public var labels = 0
     /// Labels whose payment has this verdict already, or a label that is not older.

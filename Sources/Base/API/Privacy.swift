@@ -59,6 +59,19 @@ public struct HoldCollection: Codable, Equatable, Sendable {
 
 /// The receipt of an erasure. It does not name the customer.
 public struct ErasureReceipt: Codable, Equatable, Sendable {
+    /// What the cluster had right before the erasure.
+    public struct Findings: Codable, Equatable, Sendable {
+        public var payments = 0
+        public var profile = false
+        /// Blocks and entries of lists with one of the customer's values.
+        public var listEntries = 0
+        public var deadLetters = 0
+        /// Other customers' and guests' payments with the e-mail address, or with the value that was asked for. They stay.
+        public var paymentsOfOthers = 0
+
+        public init() {}
+    }
+
     public var number: UInt64
     public var requestedBy, requestedAt: String
     public var payments: UInt64
@@ -68,8 +81,12 @@ public struct ErasureReceipt: Codable, Equatable, Sendable {
     public var waitingForBackup: Bool
     /// It waits for nothing.
     public var complete: Bool
-    /// False if the cluster had no payment and no profile under this id. Only in the answer to the request itself.
+    /// False if nothing was found. Only in the answer to the request itself.
     public var customerKnown: Bool?
+    /// Only in the answer to the request itself.
+    public var found: Findings?
+    /// What an erasure has to leave, in sentences. Nil from a node of an earlier version.
+    public var remains: [String]?
 
     public init(
         number: UInt64, requestedBy: String, requestedAt: String, payments: UInt64, waitingForNodes: [UInt64],

@@ -60,12 +60,16 @@ public struct Assessment: Sendable, Equatable {
 
 extension Assessment {
     /// The reasons as a JSON array of objects with "code", "text" and "points".
-    public var reasonsJSON: [UInt8] {
+    public var reasonsJSON: [UInt8] { json(withTexts: true) }
+    /// The same without "text", which may tell values of the payment.
+    package var codesAndPointsJSON: [UInt8] { json(withTexts: false) }
+
+    private func json(withTexts: Bool) -> [UInt8] {
         var json = JSONWriter(capacity: reasons.count * Self.usualReasonBytes)
         json.array(reasons) { json, reason in
             json.object {
                 $0.field("code", reason.code)
-                $0.field("text", reason.text)
+                if withTexts { $0.field("text", reason.text) }
                 $0.name("points")
                 $0.json(Self.thousandths[Int((min(max(reason.points, 0), 1) * 1000).rounded())])
             }

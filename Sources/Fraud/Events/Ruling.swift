@@ -1,7 +1,7 @@
 /// A decision with its circumstances: whether the application was told to follow it, and whether a person looks.
 ///
-/// For most payments the decision says it all. The others have a `Note` among their reasons. So analysts read why a
-/// payment was treated differently, and the log, the tables and the backups need no further column.
+/// For most payments the decision says it all. The others have a `Note`, which is also among their reasons, so that analysts
+/// read why a payment was treated differently.
 public struct Ruling: Sendable, Equatable {
     /// The raw value is the code of the reason, which no rule can have as its id.
     public enum Note: String, Sendable, CaseIterable {

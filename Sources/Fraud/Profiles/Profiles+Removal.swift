@@ -43,6 +43,19 @@ public struct RecordExpiry: Sendable {
     }
 }
 
+extension RecordShard {
+    /// Names the records in which a busy customer has cells beside the own record. It must be that record's shard.
+    public func groupsOfCells(ofUser user: UInt64) throws -> [UInt64] {
+        var groups: [UInt64] = []
+        try scan(from: RecordKey(.cells, user)) { key, _ in
+            guard key.kind == .cells, key.high == user else { return false }
+            groups.append(key.low)
+            return true
+        }
+        return groups
+    }
+}
+
 /// How profiles and cells end: by an erasure, by retention, or with their windows.
 extension Profiles {
     /// The customers' marks stay in the profiles of origins until a sweep has found them.
@@ -51,6 +64,13 @@ extension Profiles {
             erase(user: key)
             erase(payee: key)
         }
+    }
+
+    /// A part of what `removeUsers` does: see `RecordShard.groupsOfCells`.
+    public mutating func removeCells(ofUser user: UInt64, inGroups groups: [UInt64]) {
+        let keys = groups.map { RecordKey(.cells, user, $0) }
+        records.prefetch(keys)
+        for key in keys { removeCells(of: key) { _ in true } }
     }
 
     /// Removes the merchant profile of a customer who has received transfers, because that profile shows the transfers.

@@ -14,9 +14,11 @@ public struct RecordKey: BitwiseCopyable, Hashable, Comparable, Sendable {
         case defrauded
         /// The ledger's index: transaction ids, references with Idempotency-Keys, and the numbers of labels.
         case id, key, labelNumber
+        /// Also in the index: an erased customer or guest.
+        case tombstone
 
         /// These kinds come last in a shard.
-        package var isOfIndex: Bool { self == .id || self == .key || self == .labelNumber }
+        package var isOfIndex: Bool { rawValue >= Self.id.rawValue }
     }
 
     public static let shardCount = 256

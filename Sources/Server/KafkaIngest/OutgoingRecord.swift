@@ -42,12 +42,12 @@ public enum OutgoingRecord {
 
     /// The value stays encrypted, as in the ledger.
     public static func deadLetter(
-        _ letter: DeadLetter, from origin: StreamPartition, topic: String
+        _ letter: DeadLetter, detail: String, from origin: StreamPartition, topic: String
     ) -> KafkaRecord {
         KafkaRecord(
             topic: topic, key: Array("\(origin.topic)/\(origin.number)".utf8), value: letter.content,
             headers: [
-                KafkaHeader(Header.reason, letter.reason), KafkaHeader(Header.detail, letter.detail),
+                KafkaHeader(Header.reason, letter.reason), KafkaHeader(Header.detail, detail),
                 KafkaHeader(Header.originTopic, origin.topic), KafkaHeader(Header.originPartition, "\(origin.number)"),
                 KafkaHeader(Header.originOffset, "\(letter.offset)"),
                 KafkaHeader(Envelope.Header.key, KeyID(ofSealed: letter.content)?.description ?? ""),

@@ -21,7 +21,7 @@ extension LedgerService {
         TransactionView(
             id: stored.id, transaction: try open(stored.body, of: stored.id).with(stored.outcome),
             acceptedAtMicroseconds: stored.acceptedAtMicroseconds, logIndex: stored.logIndex.rawValue,
-            decision: stored.scored, scores: stored.judging, label: stored.label)
+            decision: try coordinator.scored(stored), scores: stored.judging, label: stored.label)
     }
 
     func alertView(_ alert: StoredAlert) throws(BackendError) -> AlertView {
@@ -42,7 +42,7 @@ extension LedgerService {
     }
 
     func open(_ sealed: [UInt8], _ key: UInt64) throws(BackendError) -> String {
-        guard !sealed.isEmpty else { return "(erased)" }
+        guard !sealed.isEmpty else { return Transaction.erasedText }
         var plain: [UInt8] = []
         do {
             try withUnsafeBytes(of: key.littleEndian) { associatedData in

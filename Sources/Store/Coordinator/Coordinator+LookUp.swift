@@ -1,7 +1,7 @@
 import Basics
 import Detection
 public import Ledger
-import LedgerStore
+package import LedgerStore
 import Raft
 
 /// Finds the stored payments that a request names.
@@ -63,18 +63,29 @@ extension Coordinator {
         let decision: ScoredDecision
     }
 
+    /// Decrypts the reasons of a stored payment.
+    package func scored(_ stored: StoredTransaction) throws(BackendError) -> ScoredDecision {
+        do {
+            return try stored.scored(sealer)
+        } catch {
+            throw .internal("the reasons of \(stored.id) can't be opened: \(error)")
+        }
+    }
+
     /// Returns the stored payments, with all that was acknowledged before the call.
     func storedPayments(among ids: [TransactionID]) async throws(BackendError) -> [TransactionID: FoundPayment] {
         var found: [TransactionID: FoundPayment] = [:]
-        let rest = try await lookUpInIndex(ids, .linearizable, into: &found) { [sequencer] id, state in
+        let rest = try await lookUpInIndex(ids, .linearizable, into: &found) { [sequencer, sealer] id, state in
             guard let recent = sequencer.recentPayments[id] else {
                 return state.fingerprint(of: id) == nil ? .absent : .unknown
             }
             let record = recent.record
+            // After a new key only the database has reasons that can be opened.
+            guard let reasons = try? record.storedReasons.opened(for: id, sealer) else { return .unknown }
             return .found(
                 FoundPayment(
                     body: recent.body, firstBody: record.body, fingerprint: record.fingerprint, outcome: recent.outcome,
-                    decision: ScoredDecision(decision: record.decision, score: record.score, reasons: record.reasons)))
+                    decision: ScoredDecision(record.ruling, score: record.score, reasons: reasons)))
         }
         guard !rest.isEmpty else { return found }
         let rows = try await query(.linearizable) { store, index, deadline in
@@ -83,7 +94,7 @@ extension Coordinator {
         for row in rows {
             found[row.id] = FoundPayment(
                 body: row.body, firstBody: row.body, fingerprint: row.fingerprint, outcome: row.outcome,
-                decision: row.scored)
+                decision: try scored(row))
         }
         return found
     }

@@ -47,7 +47,7 @@ extension Coordinator {
             // The key has come in the meantime, and names the payments.
             if case .duplicateKey = outcome { outcome = .keyReused }
             guard case .accepted(let results) = outcome else { continue }
-            let reports = found.reports.map { position, report in
+            let reports = found.reports.filter { results[$0.0] != .erased }.map { position, report in
                 var report = report
                 if case .duplicateOf(let id) = results[position] { report.id = id }
                 return report
@@ -127,11 +127,12 @@ extension Coordinator {
         let holders = known.mapValues(\.first)
         let rows = try await storedPayments(among: Array(Set(ids + holders.values)))
         var payments: [TransactionID: Resending.Payment] = [:]
-        let placeholders = intake.placeholders
+        let intake = intake
         for (id, row) in rows {
             var transaction = try open(row.body, of: id).with(row.outcome)
-            // It may have been stored before one of its values became a placeholder.
-            _ = transaction.remove(placeholders)
+            // It may have been stored before one of its values became a placeholder, or before card data was masked.
+            _ = transaction.remove(intake.placeholders)
+            if let hash = intake.cardHash { _ = transaction.removeCardData(hash) }
             payments[id] = Resending.Payment(transaction, fingerprint: row.fingerprint)
         }
         var resending = Resending(payments: payments, holders: holders, hasIPFacts: options.ipLookUp != nil)

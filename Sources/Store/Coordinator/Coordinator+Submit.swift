@@ -76,6 +76,7 @@ extension Coordinator {
                 case .accepted(let decision): .init(id: record.id, isDuplicate: false, decision: decision)
                 case .duplicate: .init(id: record.id, isDuplicate: true, decision: nil)
                 case .duplicateOf(let id): .init(id: id, isDuplicate: true, decision: nil)
+                case .erased: .erased(record.id, decision: nil)
                 }
             }
         case .duplicateKey(let first, let count):
@@ -113,6 +114,7 @@ extension Coordinator {
         case .streamed, .streamRefused, .reported: throw .internal("a request was answered like a batch of a stream")
         }
         var filled = submission.wantsDecisions ? await withDecisions(items) : items
+        if submission.wantsDecisions { filled = await withDecisionsOfErased(filled, group) }
         if wasRepeated.load(ordering: .relaxed) { filled = try await withoutOwnCopies(filled, of: submission, group) }
         return SubmissionReceipt(items: filled, commitIndex: index.rawValue)
     }
@@ -125,7 +127,9 @@ extension Coordinator {
     private func withoutOwnCopies(
         _ items: [SubmissionReceipt.Item], of submission: Submission, _ group: ProposedGroup
     ) async throws(BackendError) -> [SubmissionReceipt.Item] {
-        let suspects = items.indices.filter { items[$0].isDuplicate && items[$0].id == group.records[$0].id }
+        let suspects = items.indices.filter {
+            items[$0].isDuplicate && !items[$0].isErased && items[$0].id == group.records[$0].id
+        }
         let chosenIDs = suspects.compactMap { submission.transactions[$0].id }
         // Any other error would tell the client that nothing was stored.
         guard let stored = try? await storedPayments(among: chosenIDs) else { throw .deadlineExceeded }
@@ -207,11 +211,28 @@ extension Coordinator {
 
     /// Adds the decisions of duplicates. The submission is already committed, so a failed read is no error.
     private func withDecisions(_ items: [SubmissionReceipt.Item]) async -> [SubmissionReceipt.Item] {
-        let duplicates = items.filter { $0.decision == nil }.map(\.id)
+        let duplicates = items.filter { $0.decision == nil && !$0.isErased }.map(\.id)
         guard !duplicates.isEmpty, let stored = try? await storedPayments(among: duplicates) else { return items }
         return items.map { item in
-            item.decision == nil ? .init(id: item.id, isDuplicate: true, decision: stored[item.id]?.decision) : item
+            guard item.decision == nil, !item.isErased else { return item }
+            return .init(id: item.id, isDuplicate: true, decision: stored[item.id]?.decision)
         }
+    }
+
+    /// A payment that is not stored because of an erasure is judged all the same, as in a dry run. It may be a checkout
+    /// whose clock is behind, and a customer's block outlasts the erasure.
+    private func withDecisionsOfErased(
+        _ items: [SubmissionReceipt.Item], _ group: ProposedGroup
+    ) async -> [SubmissionReceipt.Item] {
+        var items = items
+        for index in items.indices where items[index].isErased {
+            let record = group.records[index]
+            let decision = try? await read { [sealer, clock] state, judge in
+                try? state.dryRun(record, nowMicroseconds: clock.now, sealer: sealer, judge: judge)
+            }
+            items[index] = .erased(record.id, decision: decision)
+        }
+        return items
     }
 
     // MARK: Kafka

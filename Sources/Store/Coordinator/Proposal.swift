@@ -109,8 +109,8 @@ private enum EstimatedBytes {
     }
 
     static func of(_ report: OutcomeReport) -> Int {
-        // An outcome with details has the amended body as well.
-        let bodies = report.hasDetails ? 2 : 1
+        // An outcome with details or a code has the amended body as well.
+        let bodies = report.mayAmend ? 2 : 1
         return bodies * addedBody + report.fields.bytes.count
     }
 }

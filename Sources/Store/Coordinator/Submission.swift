@@ -11,7 +11,7 @@ public struct SubmittedTransaction: Sendable, Equatable {
     /// time.
     public let isOccurrenceGiven: Bool
     /// The transaction as it was sent, if that may not be its normal form.
-    public let sent: Transaction?
+    public internal(set) var sent: Transaction?
     /// The transaction before `Intake` changed it; nil if it has not.
     public internal(set) var beforeIntake: Transaction?
     /// The values that were unusable, and the own fields that do not fit their declared types.
@@ -99,6 +99,14 @@ public struct SubmissionReceipt: Sendable, Equatable {
         public let isDuplicate: Bool
         /// May be nil unless the client wants decisions.
         public let decision: ScoredDecision?
+        /// Whether the payment is from before its customer's erasure. It then counts as a duplicate, and is not stored.
+        public private(set) var isErased = false
+
+        static func erased(_ id: TransactionID, decision: ScoredDecision?) -> Item {
+            var item = Item(id: id, isDuplicate: true, decision: decision)
+            item.isErased = true
+            return item
+        }
 
         public init(id: TransactionID, isDuplicate: Bool, decision: ScoredDecision?) {
             self.id = id

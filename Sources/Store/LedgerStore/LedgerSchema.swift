@@ -30,6 +30,9 @@ package enum LedgerSchema {
     static let figuresVersion = 6
     /// The version from which `payment_references` has no index by their keys.
     static let unindexedReferencesVersion = 7
+    /// The version from which payments have their rulings, no amount or text of theirs is unencrypted, and links have
+    /// their details.
+    static let encryptedValuesVersion = 8
 
     package static let migrations: [Migration] = [
         Migration(
@@ -413,6 +416,26 @@ package enum LedgerSchema {
                 """),
         // It has only a `TableChange`.
         Migration(version: 7, script: ""),
+        Migration(
+            version: 8,
+            // The digests of payments now cover the new columns. A `RowUpgrade` fills those of stored rows.
+            script: "SELECT touch_pieces('transactions', 'all', repeat('0', 32)::uuid, repeat('f', 32)::uuid)",
+            steps: [.figureMasks, .detailLinks],
+            ahead: """
+                DO $$ BEGIN
+                IF EXISTS (SELECT FROM pg_attribute WHERE attrelid = 'transactions'::regclass AND attname = 'ruling')
+                THEN RETURN; END IF;
+                -- No row is written, but the lock needs a moment without readers. An autovacuum yields after a second.
+                SET LOCAL lock_timeout = '3s';
+                ALTER TABLE transactions
+                    -- The raw value of `Ruling`. Null in rows of earlier schemas, whose reasons have its notes.
+                    ADD COLUMN ruling smallint,
+                    -- See `StoredReasons`. Null if `reasons` has the texts.
+                    ADD COLUMN sealed_reasons bytea;
+                -- See `StoredFigures`.
+                ALTER TABLE daily_figures ADD COLUMN nonce bigint;
+                END $$
+                """),
     ]
 
     /// A part of migration 6, which `addValues` also runs by itself.
@@ -475,6 +498,10 @@ package enum LedgerSchema {
     static func lower(_ connection: PostgresConnection, from found: Int, to version: Int) throws(PostgresError) {
         for table in LedgerTable.all(inSchema: found).dropFirst(LedgerTable.all(inSchema: version).count) {
             try connection.execute("TRUNCATE \(table.rawValue)")
+        }
+        // Their new columns would count again after the next upgrade.
+        if found >= encryptedValuesVersion, version < encryptedValuesVersion {
+            try connection.execute("TRUNCATE transactions")
         }
         try connection.query("DELETE FROM schema_migrations WHERE version > $1", [.int4(Int32(version))])
     }

@@ -39,7 +39,14 @@ package enum LedgerTable: String, CaseIterable, Codable, Sendable {
         }
     }
 
-    var columnList: String {
+    /// The columns that count in digests, snapshots and backups of this schema.
+    func columnList(inSchema version: Int) -> String {
+        let hasRulings = self == .transactions && version >= LedgerSchema.encryptedValuesVersion
+        return hasRulings ? "\(firstColumns), ruling, sealed_reasons" : firstColumns
+    }
+
+    /// The columns that every schema has.
+    var firstColumns: String {
         switch self {
         case .transactions:
             """

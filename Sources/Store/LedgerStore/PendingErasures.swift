@@ -42,7 +42,7 @@ package struct PendingErasures {
         while let erasure = erasures.first, isDue(erasure) {
             erasures.removeFirst()
             for key in erasure.userKeys where latest[key]?.number == erasure.number { latest[key] = nil }
-            users += erasure.userKeys
+            users += erasure.profileKeys
         }
         return users
     }

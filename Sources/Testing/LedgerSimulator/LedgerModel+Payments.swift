@@ -29,6 +29,10 @@ struct Stored {
     }
 
     func has(_ record: ProposedRecord) -> Bool { records.contains { $0.id == record.id } }
+
+    func isNext(_ record: ProposedRecord) -> Bool {
+        records.first?.id == record.id && records.first?.fingerprint == record.fingerprint
+    }
 }
 
 /// Payments, labels and reviews in the model.
@@ -43,8 +47,7 @@ extension LedgerModel {
         guard payments[record.id] == nil, let first = record.references.compactMap({ references[$0] }).first else {
             return nil
         }
-        let isNext = stored.records.first?.id == record.id && stored.records.first?.fingerprint == record.fingerprint
-        return payments[first.id] != nil || !isNext ? first : nil
+        return payments[first.id] != nil || !stored.isNext(record) ? first : nil
     }
 
     /// Returns the payment's decision, which is the detector's and not the model's business.
@@ -54,6 +57,7 @@ extension LedgerModel {
         guard let row = stored.records.popFirst(), row.id == record.id, row.fingerprint == record.fingerprint else {
             throw Violation(description: "durability: a new payment is not in the entry: \(record.id)")
         }
+        try require(!mustLeaveOut(record), "erasure: a payment from before it is stored: \(record.id)")
         if deleted.removeValue(forKey: record.id) != nil { count(Counted.storedAgain) }
         var bodies = BodyReader(sealer: sealer)
         let event = try? bodies.event(row.id, row.userKey, row.body, group: 0)
@@ -86,13 +90,17 @@ extension LedgerModel {
         paymentCount += 1
         if event?.kind == .payment { paymentsOfUsers[record.userKey, default: 0] += 1 }
         noteChange()
-        return ScoredDecision(decision: row.decision, score: row.score, reasons: row.reasons)
+        if version >= .v0_6, row.ruling.isAlert {
+            try require(!row.reasons.contains(#""text""#.utf8), "privacy: the log has the text of an alert's reason")
+        }
+        let reasons = try? row.storedReasons.opened(for: row.id, sealer)
+        return ScoredDecision(row.ruling, score: row.score, reasons: reasons ?? [])
     }
 
     /// Throws unless the records are refused if and only if an id belongs to another payment.
     private func checkReuse(of records: [ProposedRecord], refused: [TransactionID]) throws(Violation) {
         var seen: [TransactionID: UInt64] = [:]
-        for record in records {
+        for record in records where !mustLeaveOut(record) && !mayLeaveOut(record) {
             let other = (payments[record.id]?.fingerprint ?? seen[record.id]).map { $0 != record.fingerprint }
             try require(other != true || refused.contains(record.id), "durability: a used id is taken: \(record.id)")
             if other == nil, deleted[record.id] == nil, record.references.isEmpty {
@@ -131,6 +139,13 @@ extension LedgerModel {
         try checkReuse(of: group.records, refused: [])
         var expected: [RecordOutcome] = []
         for record in group.records {
+            if case .accepted(let given) = outcome,
+                mustLeaveOut(record) || mayLeaveOut(record) && given[expected.count] == .erased
+            {
+                count(Counted.keptErased)
+                expected.append(version >= .v0_6 ? .erased : .duplicate)
+                continue
+            }
             if let first = holder(of: record, stored), case .accepted(let given) = outcome,
                 deleted[record.id] == nil || given[expected.count] != .duplicate
             {
@@ -186,12 +201,23 @@ extension LedgerModel {
         var accepted = 0
         var dropped = 0
         var erased = 0
+        // Records that are left out either as duplicates or because of an erasure.
+        var doubtful = 0
         for (record, (origin, offset)) in zip(group.records, group.recordOffsets) {
             let partition = origins[origin].range.partition
             let known = fingerprint(of: record, stored)
             if isErased(record.userKey, at: offset, of: partition) {
                 count(Counted.droppedUnread)
                 erased += 1
+                dropped += 1
+            } else if mustLeaveOut(record) {
+                count(Counted.keptErased)
+                erased += 1
+                dropped += 1
+            } else if mayLeaveOut(record), !stored.isNext(record),
+                !stored.letters.contains(where: { $0 == (partition, offset) })
+            {
+                doubtful += 1
                 dropped += 1
             } else if let first = holder(of: record, stored) {
                 // The id of a deleted payment may decide instead of the reference.
@@ -213,6 +239,7 @@ extension LedgerModel {
             nextOffset: origins[0].range.nextOffset, accepted: accepted, duplicates: dropped, deadLetters: own.count)
         receipt.erased = erased
         if case .streamed(let given) = outcome {
+            receipt.erased += min(max(given.erased - erased, 0), doubtful)
             receipt.repeatedReports = min(given.repeatedReports, given.settledReports.count)
             receipt.settledReports = follow(reportsOf: group, settled: given.settledReports, &stored, observed)
         }
@@ -280,11 +307,19 @@ extension LedgerModel {
         else { return .unknownAlert }
         if alert.lastReview == review.number { return .repeated(alert) }
         if let expected = review.expecting, expected != alert.revision { return .conflict(alert) }
-        var (state, assignee, verdict) = (alert.state, alert.assignee, Verdict?.none)
+        var state = alert.state
+        var assignee = alert.assignee
+        var verdict: Verdict?
         switch review.action {
-        case .assign(let name): (state, assignee) = (name == nil ? .open : .assigned, name)
-        case .confirm: (state, verdict) = (.confirmed, .fraud)
-        case .dismiss: (state, verdict) = (.dismissed, .legitimate)
+        case .assign(let name):
+            state = name == nil ? .open : .assigned
+            assignee = name
+        case .confirm:
+            state = .confirmed
+            verdict = .fraud
+        case .dismiss:
+            state = .dismissed
+            verdict = .legitimate
         case .close: state = .declined
         case .note: break
         }
@@ -312,14 +347,25 @@ extension LedgerModel {
             return try require(observed.update.command == nil, "import: a refused batch has an entry")
         }
         let number = UInt128(batch.labels[0].label.number)
-        var (stored, expected) = (Stored(observed.update.command), ImportOutcome())
+        var stored = Stored(observed.update.command)
+        var expected = ImportOutcome()
         let own = Set(stored.records.map(\.id))
         // Labels that change nothing, whether or not the leader has found their payments.
         var doubtful = 0
+        var perhapsErased = 0
         for step in ImportStep.all(payments: batch.records.count, labels: batch.labels) {
             switch step {
             case .payment(let place):
                 let record = batch.records[place]
+                if mustLeaveOut(record) {
+                    count(Counted.keptErased)
+                    if version >= .v0_6 { expected.erased += 1 }
+                    continue
+                }
+                if mayLeaveOut(record), !stored.isNext(record) {
+                    perhapsErased += 1
+                    continue
+                }
                 if let first = holder(of: record, stored), first.id != record.id {
                     try require(
                         first.fingerprint == record.fingerprint || deleted[record.id] != nil,
@@ -352,6 +398,7 @@ extension LedgerModel {
             }
         }
         expected.unknownLabels += min(max(outcome.unknownLabels - expected.unknownLabels, 0), doubtful)
+        expected.erased += min(max(outcome.erased - expected.erased, 0), perhapsErased)
         try require(outcome, is: expected, "import: the answer")
     }
 }

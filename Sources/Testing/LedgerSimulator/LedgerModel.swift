@@ -79,6 +79,9 @@ struct LedgerModel {
     /// When each user's latest payment  occurred.
     var lastPayments: [UInt64: Int64] = [:]
     var latestEvent: Int64 = 0
+    /// When each customer was last erased, and the customer of each payment that version 0.6 has erased.
+    var erasureTimes: [UInt64: Int64] = [:]
+    var erasedIDs: [TransactionID: UInt64] = [:]
     /// The customers who have not come back.
     var erasedUsers: Set<UInt64> = []
     /// The number of each customer's last erasure.
@@ -165,6 +168,11 @@ struct LedgerModel {
                 throw Violation(description: "upgrade: rules of the first language are stored after their conversion")
             }
         case (.change(_, let removal as DeadLetterRemoval, _), _): follow(removal)
+        case (.change(_, let erasure as CellErasure, _), let outcome):
+            let expected: ChangeEffect = settings.holds.contains(erasure.user) ? .refused : .changed
+            try require(outcome.decoded(as: CellErasure.self), is: expected, "erasure: the answer about counters")
+        case (.change(_, is PayeeErasure, _), _), (.change(_, is RowUpgrade, _), _):
+            if case .change? = update.command { delete(at: observed.at) { _, _ in false } }
         case (.change(_, let deletion as ImportDeletion, _), _): try follow(deletion, observed)
         case (.change(_, let change as PrivacyChange, _), let outcome):
             try follow(change, outcome.decoded(as: PrivacyChange.self), observed)
@@ -207,10 +215,14 @@ struct LedgerModel {
             guard expected == .changed else { return }
             settings.erasures.insert(request)
             settings.endAllowances(of: users)
+            for (id, payment) in payments where users.contains(payment.user) && version >= .v0_6 {
+                erasedIDs[id] = payment.user
+            }
             delete(at: observed.at) { users.contains($1.user) }
             letters.removeAll { $0.user.map(users.contains) ?? false }
             for user in users {
                 lastErasures[user] = UInt64(settings.erasures.count)
+                erasureTimes[user] = time
                 paymentsOfUsers[user] = nil
                 forgottenPayments[user] = nil
                 lastPayments[user] = nil

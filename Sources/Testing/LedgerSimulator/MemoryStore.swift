@@ -137,6 +137,12 @@ package struct MemoryStore: Equatable, Sendable {
             for review in reviews { payments[review.id]?.alert = review.standing }
         case .change(let time, _, let change as PrivacyChange): apply(change, at: time, sealer)
         case .change(_, _, let change as KeyChange): try apply(change, sealer)
+        case .change(_, _, let erasure as PayeeErasure):
+            for id in erasure.transfers { try payments[id]?.erasePayee(id, sealer) }
+        case .change(_, _, let step as RowUpgrade) where step.first.table == .payments:
+            for id in payments.keys where step.first.row <= id.rawValue && id.rawValue <= step.last {
+                try payments[id]?.sealOutcomeCodes(id, sealer)
+            }
         case .change(_, _, let removal as DeadLetterRemoval):
             letters.removeAll { removal.positions.contains($0.position) }
         case .verify, .change, .audit, .answer: break

@@ -16,6 +16,7 @@ enum Counted {
     static let erasureSwept = "an erased customer was searched for"
     static let importUndone = "an import was undone"
     static let storedAgain = "a deleted payment was stored again"
+    static let keptErased = "an erased payment came again, and was left out"
     static let droppedUnread = "an erased customer's record was dropped"
     static let interleaved = "partitions were taken together"
     static let waitEnded = "the wait of a record ended"
@@ -52,7 +53,7 @@ enum Counted {
 
     static let all: [String] =
         [
-            clockOff, undo, snapshot, lookUp, storedAgain, droppedUnread, expired, recounted, blocked,
+            clockOff, undo, snapshot, lookUp, storedAgain, keptErased, droppedUnread, expired, recounted, blocked,
             withdrawn, reportRestored, amended, resent, carried, interleaved, waitEnded, importUndone, settled,
             reportedWithPayment, secondEntry, secondEntryUndone, allowed, allowedTooLate, allowedAfterFraud, converted,
         ]

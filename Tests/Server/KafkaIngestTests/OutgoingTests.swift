@@ -31,7 +31,8 @@ import Testing
         let letter = RecordDecoder(sealer: sealer, blindIndex: blindIndex).deadLetter(
             poison, of: origin, RecordFault(.notJSON, "no JSON"))
         try await publisher.publish([
-            OutgoingRecord.deadLetter(letter, from: StreamPartition(origin), topic: "dead-letters")
+            OutgoingRecord.deadLetter(
+                letter, detail: letter.detail, from: StreamPartition(origin), topic: "dead-letters")
         ])
         await publisher.close(flushMilliseconds: 1_000)
 

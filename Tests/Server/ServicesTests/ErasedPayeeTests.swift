@@ -13,7 +13,7 @@ import Testing
         shop.payment(1, amount: 9, #""merchant_id":"user-1","#),
     ])
     for (id, isPayee) in [("seller", true), ("user-1", false)] {
-        _ = try await shop.coordinator.privacy.erase(id, author: "ada") { [] }
+        _ = try await shop.coordinator.privacy.erase(DataSubject(id: id), author: "ada") { [] }
         let erasure = try #require(try await shop.coordinator.control().privacy.erasures.last)
         #expect(erasure.userKeys.contains(shop.node.blindIndex.merchant(id: id)) == isPayee)
         let profile = try await shop.coordinator.labels.merchantProfile(id, consistency: .linearizable)

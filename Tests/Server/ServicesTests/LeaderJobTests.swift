@@ -77,12 +77,13 @@ import Testing
         _ = try await shop.coordinator.privacy.erase("user-1", author: "ada") { [] }
         try await shop.node.settle()
         var first = runner(ErasureSweepJob.self)
-        for _ in 0..<100 { try #require(await first.takeTurn()) }
+        // A first step looks for transfers to the customer.
+        for _ in 0...100 { try #require(await first.takeTurn()) }
         _ = try await shop.coordinator.privacy.erase("user-2", author: "ada") { [] }
         #expect(try await shop.coordinator.control().bookmarks.erasureSweep == .init(lastErasure: 1, shard: 100))
 
         var next = runner(ErasureSweepJob.self)
-        for _ in 100...RecordKey.shardCount { try #require(await next.takeTurn()) }
+        for _ in 100...RecordKey.shardCount + 1 { try #require(await next.takeTurn()) }
         #expect(try await shop.coordinator.control().privacy.unswept.map(\.number) == [2])
         while await next.takeTurn() {}
         let state = try await shop.coordinator.control()

@@ -169,7 +169,7 @@ import Testing
     @Test func anErasureCoversListsOfTextsAndLeavesCodes() async throws {
         try await change(.putList("texts", kind: .text, description: "", entries: ["jo@example.org", "7995"]))
         for user in ["Jo@example.org", "7995"] {
-            _ = try await node.coordinator.privacy.erase(user, author: "ada") { [] }
+            _ = try await node.coordinator.privacy.erase(DataSubject(id: user), author: "ada") { [] }
         }
         #expect(try await entries(of: "texts") == ["(erased)", "7995"])
     }

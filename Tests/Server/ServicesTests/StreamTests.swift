@@ -63,7 +63,8 @@ import Testing
         let page = try await coordinator.kafka.deadLetters(after: .start, limit: 100)
         #expect(page.next == nil && page.records.map(\.letter.offset) == [6, 9])
         #expect(page.records.map(\.letter.reason) == ["malformed", "id_reused"])
-        #expect(page.records[0].content == .raw(DeadLetterContent(key: nil, value: Array("{".utf8))))
+        if case .raw(let content) = page.records[0].content { #expect(content.value == Array("{".utf8)) }
+        #expect(page.records[0].detail == "no JSON" && page.records[0].letter.detail.isEmpty)
         #expect(
             page.records[1].content
                 == .transaction(TransactionID(rawValue: 1), transaction(1, amount: 9_99).transaction))

@@ -95,11 +95,12 @@ import Testing
     }
 
     @Test(arguments: [false, true])
-    func `an import stores an erased payment once, also if a client sends it during the look-up`(isSent: Bool) throws {
+    func `an import stores a deleted payment once, also if a client sends it during the look-up`(isSent: Bool) throws {
         let node = leader(cacheBytes: 1 << 20)
         let payment = desk.group(1).records[0]
         node.pay(1)
-        node.submit(.change(author: "ada", PrivacyChange.erase(request: 7, userKeys: [payment.userKey], payments: 1)))
+        // The leader can't know which payments a deletion has taken.
+        node.submit(.change(author: "ada", PrivacyChange.erase(request: 7, userKeys: [~payment.userKey], payments: 1)))
         desk.content.withLock { $0.heldAnswers = [] }
         node.submit(.import(ProposedImport(records: [payment], labels: [])))
         if isSent {

@@ -153,7 +153,7 @@ import Testing
         }
         _ = try await taker.installSnapshot(path: path)
         #expect(try await taker.transaction(id) == giver.transaction(id))
-        #expect(try schemaVersion(database) == (isOlder ? 5 : 7))
+        #expect(try schemaVersion(database) == (isOlder ? 5 : 8))
     }
 
     @Test func `are erased with their customer`() async throws {

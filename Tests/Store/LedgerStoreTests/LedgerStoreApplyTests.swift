@@ -43,7 +43,7 @@ import Testing
         #expect(stored.occurredAtMicroseconds == record.occurredAtMicroseconds)
         #expect(stored.decision == record.decision)
         #expect(stored.score == record.score)
-        #expect(stored.reasons == record.reasons)
+        #expect(stored.reasons == record.storedReasons)
         #expect(stored.fingerprint == record.fingerprint)
         #expect(stored.body == record.body)
         #expect(try await store.transaction(TestCommands.id(25)) == nil)

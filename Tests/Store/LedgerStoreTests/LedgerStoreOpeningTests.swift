@@ -70,7 +70,7 @@ import Testing
         try connect(database).execute("INSERT INTO schema_migrations (version) VALUES (99)")
         let store = try openStore(database, TestLog())
         defer { store.close() }
-        await #expect(throws: LedgerStoreError.newerSchema(found: 99, known: 7)) {
+        await #expect(throws: LedgerStoreError.newerSchema(found: 99, known: 8)) {
             try await store.waitUntilReady(deadline: soon)
         }
     }

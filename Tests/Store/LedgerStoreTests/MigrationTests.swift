@@ -53,7 +53,7 @@ import struct Security.SHA256Digest
         let entry = log.finishUpgrade()
         log.append(payments.command(10))
         try await store.applyAll(log)
-        #expect(try schemaVersion(database) == 7)
+        #expect(try schemaVersion(database) == 8)
         let through = try connect(database).query("SELECT through FROM background_steps").int8(0, 0)
         #expect(LogIndex(UInt64(through)) == entry)
         try await awaitMigration(database)
@@ -234,7 +234,7 @@ import struct Security.SHA256Digest
         log.finishUpgrade()
         log.append(payments.command(300))
         try await store.applyAll(log)
-        #expect(try schemaVersion(database) == 7)
+        #expect(try schemaVersion(database) == 8)
         server.kill()
         store.close()
         try server.start()
@@ -261,7 +261,7 @@ import struct Security.SHA256Digest
         try await giver.applyAll(log)
         let receipt = try await giver.exportSnapshot(
             to: directory.file(), checkpoint: TestSnapshots.checkpoint(at: LogIndex(1)), id: 1)
-        #expect(receipt.header.schemaVersion == (isGiverUpgraded ? 7 : 3))
+        #expect(receipt.header.schemaVersion == (isGiverUpgraded ? 8 : 3))
 
         // The other one has what the giver lacks.
         let database = try SharedPostgres.get().makeDatabase()
@@ -272,7 +272,7 @@ import struct Security.SHA256Digest
         let before = try openStore(database, other)
         try await before.applyAll(other)
         before.close()
-        #expect(try schemaVersion(database) == (isGiverUpgraded ? 3 : 7))
+        #expect(try schemaVersion(database) == (isGiverUpgraded ? 3 : 8))
 
         let taker = try openStore(database, log)
         defer { taker.close() }

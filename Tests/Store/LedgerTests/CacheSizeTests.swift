@@ -78,7 +78,9 @@ import Testing
         for step in 0..<60 {
             small.now += Int64(random.below([60, 3_600, 100_000][random.below(3)])) * 1_000_000
             unlimited.now = small.now
-            let lost = small.ledger.group([small.record(try small.transaction(words(&random)))])
+            let lost = small.ledger.group([
+                small.record(try small.transaction(words(&random).replacing("u1 ", with: "u2 ")))
+            ])
             small.leader.undo(try #require(try small.ledger.propose([lost], &small.leader, now: small.now).undo))
 
             let records = try (0...random.below(6)).map { _ in small.record(try small.transaction(words(&random))) }

@@ -112,7 +112,9 @@ import Testing
                 return
             }
             for record in groups.flatMap(\.records) {
-                said += Array("\(record.decision) \(record.score.bitPattern) ".utf8) + record.reasons
+                said +=
+                    Array("\(record.decision) \(record.score.bitPattern) ".utf8)
+                    + (try record.storedReasons.opened(for: record.id, ledger.sealer))
             }
         }
         #expect(text(said) == known[version])

@@ -66,7 +66,8 @@ import Testing
             Issue.record("the stretch has no entry")
             return
         }
-        #expect(groups[0].records.map(\.reasons) == decisions.map(\.reasons) && shared.agrees)
+        let reasons = try groups[0].records.map { try $0.storedReasons.opened(for: $0.id, shared.ledger.sealer) }
+        #expect(reasons == decisions.map(\.reasons) && shared.agrees)
         for record in records {
             #expect(shared.leader.profiles[user: record.userKey] == single.leader.profiles[user: record.userKey])
         }

@@ -125,11 +125,14 @@ extension AdministrationRequest {
     }
 
     static func release(_ user: String) -> Self { delete("/users/\(HTTPSRequest.escaped(user))/hold") }
-    static func erase(_ user: String) -> Self { post("/users/\(HTTPSRequest.escaped(user))/erasure") }
+    static func erase(_ user: String, by kind: String?) -> Self {
+        post("/users/\(HTTPSRequest.escaped(user))/erasure" + query([("by", kind)]))
+    }
+
     static func erasure(_ number: UInt64) -> Self { get("/erasures/\(number)") }
 
-    static func export(_ user: String, cursor: String?) -> Self {
-        get("/users/\(HTTPSRequest.escaped(user))/export" + query([("cursor", cursor)]))
+    static func export(_ user: String, by kind: String?, cursor: String?) -> Self {
+        get("/users/\(HTTPSRequest.escaped(user))/export" + query([("by", kind), ("cursor", cursor)]))
     }
 }
 

@@ -5,6 +5,7 @@ import ClientCommands
 struct ImportResult: CommandResult {
     var payments = 0
     var duplicates = 0
+    var erased = 0
     var labels = 0
     var unchangedLabels = 0
     var unknownLabels = 0
@@ -26,6 +27,7 @@ struct ImportResult: CommandResult {
     mutating func add(_ receipt: ImportReceipt) {
         payments += receipt.payments
         duplicates += receipt.duplicates
+        erased += receipt.erased ?? 0
         labels += receipt.labels
         unchangedLabels += receipt.unchangedLabels
         unknownLabels += receipt.unknownLabels
@@ -47,6 +49,7 @@ struct ImportResult: CommandResult {
                 "Left out: \(unchangedLabels) labels whose payments have that label already, or another that is not older, "
                     + "such as an analyst's verdict.")
         }
+        if erased > 0 { lines.append("Left out: \(erased) payments of customers who were erased.") }
         if invalid > 0 { lines.append("Left out: \(invalid) invalid rows.") }
         if unknownLabels > 0 { lines.append("Left out: \(unknownLabels) labels of unknown payments.") }
         if labelsNotKnown > 0 {

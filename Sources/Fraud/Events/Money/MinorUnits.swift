@@ -71,8 +71,10 @@ extension CurrencyTag {
 
 extension PaymentEvent {
     /// The amount in approximate euros: see `CurrencyScale`.
-    public var amountEuros: Double {
-        Double(amountMinor) / (Self.unitScale(minorUnitExponent) * CurrencyScale.unitsPerEuro(currency))
+    public var amountEuros: Double { Self.roughEuros(amountMinor, exponent: minorUnitExponent, in: currency) }
+
+    package static func roughEuros(_ minorUnits: Int64, exponent: UInt8, in currency: CurrencyTag) -> Double {
+        Double(minorUnits) / (unitScale(exponent) * CurrencyScale.unitsPerEuro(currency))
     }
 
     static func unitScale(_ exponent: UInt8) -> Double {

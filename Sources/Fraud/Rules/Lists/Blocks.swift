@@ -132,7 +132,8 @@ package struct Blocks: Sendable, Equatable {
         for group in groups where Self.isBlocked(event, by: group) { nouns.append(group.kind.noun) }
         guard !nouns.isEmpty else { return }
         outcome.add(.block, priority: .max)
-        // Reasons are stored in plain text, so this has neither the value nor the block's own reason.
+        // Reasons reach more people than blocks do, and outlast an erasure of the block. So this has
+        // neither the value nor the block's own reason.
         let text = Reason.block.beginning + nouns.prefix(3).joined(separator: ", the ")
         let more = nouns.count > 3 ? " and \(nouns.count - 3) more" : ""
         outcome.reasons.insert(Reason(code: Reason.block.code, text: text + more, points: 1), at: 0)

@@ -106,7 +106,7 @@ extension JSONWriter {
             json.field("offset", dead.letter.offset)
             json.field("created_at", time: dead.createdAtMicroseconds)
             json.field("reason", dead.letter.reason)
-            json.field("detail", dead.letter.detail)
+            json.field("detail", dead.detail)
             json.name("content")
             json.object { json in
                 switch dead.content {

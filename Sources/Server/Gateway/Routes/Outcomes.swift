@@ -86,8 +86,8 @@ extension Responder {
             report.id = line.id ?? unknown
             return (place, report)
         }
-        let hasDetails = valid.contains(where: \.report.hasDetails)
-        let partSize = hasDetails ? Coordinator.detailedReportsPerEntry : PaymentService.outcomesPerRequest
+        let mayAmend = valid.contains(where: \.report.mayAmend)
+        let partSize = mayAmend ? Coordinator.detailedReportsPerEntry : PaymentService.outcomesPerRequest
         var index: UInt64?
         for start in stride(from: 0, to: valid.count, by: partSize) {
             let part = valid[start...].prefix(partSize)

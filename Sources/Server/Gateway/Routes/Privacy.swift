@@ -1,6 +1,7 @@
 import API
 import Basics
 import Coordinator
+import Detection
 import HTTPTypes
 import Ledger
 import LedgerStore
@@ -20,8 +21,8 @@ extension Route {
         Route(.GET, "/holds", .supervisor) { try await $0.holds($1) },
         Route(.PUT, "/users/{id}/hold", .supervisor, body: .json(4096)) { try await $0.putHold($1) },
         Route(.DELETE, "/users/{id}/hold", .supervisor) { try await $0.deleteHold($1) },
-        Route(.GET, "/users/{id}/export", .supervisor, query: ["cursor"]) { try await $0.export($1) },
-        Route(.POST, "/users/{id}/erasure", .supervisor) { try await $0.erase($1) },
+        Route(.GET, "/users/{id}/export", .supervisor, query: ["by", "cursor"]) { try await $0.export($1) },
+        Route(.POST, "/users/{id}/erasure", .supervisor, query: ["by"]) { try await $0.erase($1) },
         Route(.GET, "/erasures/{number}", .supervisor) { try await $0.erasure($1) },
     ]
 }
@@ -76,10 +77,11 @@ extension Responder {
     }
 
     func erase(_ request: Request) async throws -> Reply {
-        let user = try request.userID()
+        let subject = try request.dataSubject()
         note("erase a customer", request)
         return try .json(
-            try await services.privacy.erase(user, author: request.author, streamEnds: backend.streamEnds), .accepted)
+            try await services.privacy.erase(subject, author: request.author, streamEnds: backend.streamEnds), .accepted
+        )
     }
 
     func erasure(_ request: Request) async throws -> Reply {
@@ -90,12 +92,13 @@ extension Responder {
     }
 
     func export(_ request: Request) async throws -> Reply {
+        let subject = try request.dataSubject()
         let user = try request.userID()
         let cursor = try request.query.value("cursor", QueryParameters.cursorFault) { text -> UserExport.Cursor? in
             if let position = EntryPosition(sentBack: text) { return .deadLetters(position) }
             return (try? TransactionCursor(text)).map { .payments($0) }
         }
-        let export = try await services.privacy.export(user, after: cursor)
+        let export = try await services.privacy.export(subject, after: cursor)
         request.notes?.name(peopleOf: export.payments)
         let (profile, hold) = (try JSONDocument.encode(export.profile), try JSONDocument.encode(export.hold))
         let lists = try JSONDocument.encode(export.lists)
@@ -136,6 +139,14 @@ extension Request {
         let stored = PaymentField.userID.storedForm(of: given.inNormalForm)
         // Stored payments may have the id in the spelling that was given.
         return stored == given.inNormalForm ? given : stored
+    }
+
+    fileprivate func dataSubject() throws(Problem) -> DataSubject {
+        let details: [String: SharedDetail] = ["email": .email, "card": .card, "address": .address]
+        guard let detail = try query.value("by", "must be \"email\", \"card\" or \"address\"", { details[$0] }) else {
+            return DataSubject(id: try userID())
+        }
+        return DataSubject(guestsWith: detail, try name().inNormalForm)
     }
 
     /// Keeps what the request does not name. A period for labels that was the ordinary one goes on following it.

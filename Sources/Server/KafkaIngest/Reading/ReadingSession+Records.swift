@@ -114,9 +114,9 @@ extension ReadingSession {
             ? decoder.deadLetter(withExcerptOf: record, of: partition, fault) : letter
     }
 
-    /// A payment is left out if its customer was erased after this time. A client may post an old payment of an erased
-    /// customer and get its receipt, so for an envelope it is the time of the post.
-    private static func erasableTime(of payment: DecodedRecord, _ record: KafkaReceivedRecord, now: Int64) -> Int64 {
+    /// A payment is left out if retention has passed this time. A client may post an expired payment and get its receipt,
+    /// so for an envelope it is the time of the post.
+    private static func expiringTime(of payment: DecodedRecord, _ record: KafkaReceivedRecord, now: Int64) -> Int64 {
         guard record.isEnvelope else { return payment.record.occurredAtMicroseconds }
         let written = writtenTime(of: record, readAt: now)
         return now - written < postedMicroseconds ? .max : written
@@ -129,7 +129,7 @@ extension ReadingSession {
         var earliest = Int64.max
         var foreign = 0
         for case (let record, .payment(let payment)) in zip(records, readings) {
-            earliest = min(earliest, Self.erasableTime(of: payment, record, now: now))
+            earliest = min(earliest, Self.expiringTime(of: payment, record, now: now))
             if payment.isForeign { foreign += 1 }
         }
         let deleted = worker.sink.deletedPayments(since: earliest)
@@ -159,9 +159,8 @@ extension ReadingSession {
     ) -> MergeItem.Content {
         switch reading {
         case .payment(let payment):
-            let isDeleted = deleted.contains(
-                paymentOf: payment.record.userKey, references: payment.record.references,
-                at: Self.erasableTime(of: payment, record, now: now))
+            let isDeleted = deleted.hasExpired(
+                paymentOf: payment.record.userKey, at: Self.expiringTime(of: payment, record, now: now))
             return isDeleted ? .nothing(.erased) : .payment(payment)
         case .outcome, .label:
             return .report(TopicReport(reading, record: record, proposal: worker.sink.proposal(of: reading)))

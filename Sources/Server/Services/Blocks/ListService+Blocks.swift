@@ -98,6 +98,12 @@ extension ListService {
         }
         if kind == .user { text = PaymentField.userID.storedForm(of: text) }
         if kind == .device { text = PaymentField.deviceID.storedForm(of: text) }
+        if case .field(let name) = kind {
+            guard let stored = CardData.masked(OwnFields.Field(name, text), blindIndex.field) else {
+                throw invalid("is a card's security code, which no payment keeps")
+            }
+            text = stored.value
+        }
         guard !text.isEmpty, text.hasAtMost(characters: ListedValue.maximumLength) else {
             throw invalid("must have 1 to \(ListedValue.maximumLength) characters")
         }

@@ -95,7 +95,9 @@ package final class DecisionFeed: Sendable {
         outgoing.reserveCapacity(decisions.count)
         for decision in decisions
         where !deleted.contains(paymentOf: decision.userKey, at: decision.acceptedAtMicroseconds) {
-            outgoing.append(OutgoingDecision(decision, about: try coordinator.open(decision.body, of: decision.id)))
+            let payment = try coordinator.open(decision.body, of: decision.id)
+            let reasons = try decision.reasons.opened(for: decision.id, coordinator.sealer)
+            outgoing.append(OutgoingDecision(decision, reasons: reasons, about: payment))
         }
         return Page(decisions: outgoing, through: through, oldestMicroseconds: oldest)
     }

@@ -9,9 +9,10 @@ package struct OutgoingDecision: Sendable {
     /// JSON.
     package let document: [UInt8]
 
-    init(_ decision: PlacedDecision, about payment: Transaction) {
+    /// - Parameter reasons: a JSON array.
+    init(_ decision: PlacedDecision, reasons: [UInt8], about payment: Transaction) {
         let ruling = decision.ruling
-        var json = JSONWriter(capacity: 384 + decision.reasons.count)
+        var json = JSONWriter(capacity: 384 + reasons.count)
         json.object { json in
             json.field("transaction_id", decision.id.description)
             json.field("reference", nullable: payment.reference)
@@ -26,7 +27,7 @@ package struct OutgoingDecision: Sendable {
             json.field("score", decision.score)
             json.field("alert", ruling.isAlert)
             json.name("reasons")
-            json.json(decision.reasons.isEmpty ? Array("[]".utf8) : decision.reasons)
+            json.json(reasons.isEmpty ? Array("[]".utf8) : reasons)
         }
         userKey = decision.userKey
         document = json.bytes

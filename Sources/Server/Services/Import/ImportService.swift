@@ -74,7 +74,9 @@ public struct ImportService: LedgerService {
             index = max(index, try await coordinator.commit(reports, deadline: deadline))
         }
         var receipt = ImportReceipt()
-        (receipt.payments, receipt.duplicates) = (outcome.payments, payments.count - outcome.payments)
+        receipt.payments = outcome.payments
+        receipt.duplicates = payments.count - outcome.payments - outcome.erased
+        receipt.erased = outcome.erased > 0 ? outcome.erased : nil
         (receipt.labels, receipt.unknownLabels) = (outcome.labels, outcome.unknownLabels)
         receipt.unchangedLabels = labels.count - outcome.labels - outcome.unknownLabels
         receipt.logIndex = index

@@ -7,8 +7,8 @@ package final class LeaderJobs: Sendable {
     private static var lanes: [[any LeaderJob.Type]] {
         [
             [CounterFillJob.self],
-            // A deletion voids what the others have read, so these three must not overlap.
-            [ResealJob.self, RetentionJob.self, ImportDeletionJob.self],
+            // A deletion voids what the others have read, so these must not overlap.
+            [ResealJob.self, RetentionJob.self, ImportDeletionJob.self, RowUpgradeJob.self],
             [ErasureSweepJob.self, DailySweepJob.self],
             [ProfileRebuildJob.self],
         ]

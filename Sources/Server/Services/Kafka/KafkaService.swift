@@ -19,16 +19,20 @@ public struct DeadLetterView: Sendable, Equatable {
     public let partition: StreamPartition
     public let createdAtMicroseconds: Int64
     public let letter: DeadLetter
+    /// The explanation for people.
+    public let detail: String
     public let content: Content
 
     public init(
         position: EntryPosition, partition: StreamPartition, createdAtMicroseconds: Int64, letter: DeadLetter,
+        detail: String,
         content: Content
     ) {
         self.position = position
         self.partition = partition
         self.createdAtMicroseconds = createdAtMicroseconds
         self.letter = letter
+        self.detail = detail
         self.content = content
     }
 }
@@ -111,6 +115,7 @@ public struct KafkaService: LedgerService {
         }
         return DeadLetterView(
             position: stored.position, partition: stored.partition,
-            createdAtMicroseconds: stored.createdAtMicroseconds, letter: letter, content: content)
+            createdAtMicroseconds: stored.createdAtMicroseconds, letter: letter,
+            detail: letter.detail(in: stored.partition, sealer), content: content)
     }
 }

@@ -23,7 +23,7 @@ extension ListService {
         return summaries
     }
 
-    /// What an erasure needs besides the keys of the customer's payments.
+    /// What an erasure needs besides the keys of the customer's payments. That of a payee comes first.
     func furtherKeys(ofUser id: String) async throws(BackendError) -> [UInt64] {
         let registry = try await coordinator.registry.current().registry
         return try await payeeKeys(ofUser: id, registry) + textKeys(ofUser: id, registry)

@@ -98,6 +98,7 @@ public struct ListService: LedgerService {
     }
 
     private func value(_ text: String, _ kind: ListKind) -> ListedValue {
+        let text = kind == .id || kind == .text ? CardData.masked(text, blindIndex.field) : text
         var keys = keys(text, kind)
         if kind == .email, let mailbox = Mailbox.key(ofOtherSpelling: text, blindIndex.field) { keys.append(mailbox) }
         return ListedValue(key: keys[0], keys: keys, sealed: seal(text, keys[0]))
@@ -106,7 +107,7 @@ public struct ListService: LedgerService {
     /// As the log stores them.
     func details(reason: String?, until: Int64?) -> ListEntryDetails {
         var details = ListEntryDetails(until: until)
-        if let reason {
+        if let reason = reason.map({ CardData.masked($0, blindIndex.field) }) {
             let key = blindIndex.index(reason, in: .content)
             details.reason = SealedText(key: key, sealed: seal(reason, key))
         }

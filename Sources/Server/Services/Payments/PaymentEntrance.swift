@@ -4,7 +4,7 @@ public import Ledger
 
 /// Where every payment from a client enters the node.
 ///
-/// A payment first passes the `Intake`, which removes placeholders and adds what the node knows of its IP address. Only then is
+/// A payment first passes the `Intake`, which removes placeholders and card data, and adds what the node knows of its IP address. Only then is
 /// its customer known, who must belong to this cluster. The payment then goes to the leader, or into Kafka's topic if the node
 /// posts there. Records that the leader reads from Kafka pass the same `Intake` in `RecordDecoder`.
 public struct PaymentEntrance: Sendable {
@@ -29,7 +29,14 @@ public struct PaymentEntrance: Sendable {
     public func submit(_ submission: inout Submission) async throws -> SubmissionReceipt {
         try await admit(&submission.transactions, for: .live)
         if let receipt = try await topic?(submission) { return receipt }
-        return try await coordinator.submit(submission)
+        let receipt = try await coordinator.submit(submission)
+        for (index, item) in receipt.items.enumerated() where item.isErased {
+            let reason = "names a payment from before its customer's erasure, so it is not stored"
+            let field =
+                submission.transactions[index].transaction.reference == nil ? PaymentField.occurredAt : .reference
+            submission.transactions[index].warnings.append(InvalidField(field: field.name, reason: reason))
+        }
+        return receipt
     }
 
     /// What the payment would get after all that is acknowledged. Stores and counts nothing.

@@ -3,7 +3,8 @@ import Coordinator
 import Detection
 package import Ledger
 
-/// Removes the traces of erased customers from all shards of the state: see `RecordSweep`.
+/// Removes the traces of erased customers from others' transfers and from all shards of the state: see `PayeeSweep` and
+/// `RecordSweep`.
 ///
 /// One pass serves all erasures that wait at its beginning. Later ones wait for the next pass.
 package struct ErasureSweepJob: LeaderJob {
@@ -13,6 +14,7 @@ package struct ErasureSweepJob: LeaderJob {
     /// Empty between two passes.
     private var erasures: [Erasure] = []
     private var sweep = ShardSweep(shard: 0)
+    private var payees = PayeeSweep(for: [])
 
     package init(_ context: JobContext) {
         coordinator = context.coordinator
@@ -20,6 +22,7 @@ package struct ErasureSweepJob: LeaderJob {
         guard let saved = state.bookmarks.erasureSweep else { return }
         erasures = Array(state.privacy.unswept.prefix { $0.number <= saved.lastErasure })
         sweep = ShardSweep(shard: Int(saved.shard))
+        payees = PayeeSweep(for: erasures)
     }
 
     package var bookmark: JobBookmark? {
@@ -33,8 +36,12 @@ package struct ErasureSweepJob: LeaderJob {
                 Array(state.privacy.unswept.prefix(RecordSweep.erasuresOfPass))
             }
             sweep = ShardSweep(shard: 0)
+            payees = PayeeSweep(for: erasures)
         }
         guard let last = erasures.last else { return nil }
+        if !payees.isDone, coordinator.clusterVersion >= PayeeErasure.kind.since {
+            return JobStep(rows: try await payees.step(coordinator))
+        }
         if sweep.shard >= RecordKey.shardCount {
             var end = try await coordinator.read { [erasures] state, _ in RecordSweep(of: state, erasures: erasures) }
             end.finishedErasures = last.number

@@ -4,7 +4,7 @@ public import Coordinator
 import Detection
 public import Ledger
 public import LedgerStore
-package import Raft
+import Raft
 import Security
 
 /// One page of all that the cluster has about a customer.
@@ -40,10 +40,10 @@ public struct UserExport: Sendable {
 public struct PrivacyService: LedgerService {
     let coordinator: Coordinator
 
-    private static let paymentsPerExport = 500
+    private static let paymentsPerPage = 500
 
     /// Throws for a refusal.
-    private func make(
+    func make(
         _ change: PrivacyChange, by author: Author, memo: [UInt8]
     ) async throws(BackendError) -> Committed<PrivacyOutcome> {
         let made = try await coordinator.change(change, by: author, memo: memo)
@@ -145,125 +145,104 @@ public struct PrivacyService: LedgerService {
         }
     }
 
-    /// Throws `conflict` under a legal hold.
-    ///
-    /// - Parameter streamEnds: asks the brokers where the partitions end. An erasure also covers the records that wait there.
-    public func erase(
-        _ userID: String, author: Author, streamEnds: () async throws -> [StreamEnd]
-    ) async throws(BackendError) -> ErasureReceipt {
-        let keys = blindIndex.keys(of: userID, in: .user)
-        let payments = try await payments(of: keys)
-        let hasProfile = try await coordinator.read { state, _ in keys.contains { state.profiles[user: $0] != nil } }
-        var unread: [StreamEnd]?
-        do { if author.first == nil { unread = try await streamEnds() } } catch {
-            throw .unavailable(
-                reason:
-                    "an erasure must cover what waits in Kafka, and the brokers do not say where that ends: \(error)",
-                retryAfterSeconds: 5)
-        }
-        let request = UInt64.random(in: .min ... .max)
-        let inLists = try await coordinator.lists.furtherKeys(ofUser: userID)
-        let ofGuest = try await guestKeys(of: userID)
-        let isListed = try await coordinator.registry.current().registry.listsName(anyOf: keys + inLists)
-        let isKnown = payments > 0 || hasProfile || isListed
-        let erasure = PrivacyChange.erase(
-            request: request, userKeys: keys + inLists + ofGuest, payments: UInt64(payments), unread: unread)
-        let memo = try await make(erasure, by: author, memo: [request, isKnown ? 1 : 0].encoded)
-            .memo(as: [UInt64].self)
-        // It is committed, so no error may say that nothing was done.
-        guard var receipt = try? await erasureReceipt(where: { $0.request == memo[0] }) else { throw .deadlineExceeded }
-        receipt.customerKnown = memo[1] == 1
-        return receipt
-    }
-
-    /// Empty unless this is the id of a guest's payment.
-    private func guestKeys(of userID: String) async throws(BackendError) -> [UInt64] {
-        guard let id = TransactionID(userID),
-            let payment = try await coordinator.payments.transaction(id, consistency: .linearizable),
-            payment.customer == userID
-        else { return [] }
-        return ReferenceKeys(of: payment.transaction, blindIndex).map(\.guestKey)
-    }
-
-    public func erasure(_ number: UInt64) async throws(BackendError) -> ErasureReceipt {
-        guard let receipt = try await erasureReceipt(where: { $0.number == number }) else {
-            throw .notFound(what: "erasure \(number) among the last \(PrivacyState.erasuresKept)")
-        }
-        return receipt
-    }
-
-    private func erasureReceipt(where isMeant: (Erasure) -> Bool) async throws(BackendError) -> ErasureReceipt? {
-        let state = try await coordinator.control()
-        guard let erasure = state.privacy.erasures.last(where: isMeant) else { return nil }
-        return ErasureReceipt(
-            number: erasure.number, requestedBy: erasure.author, requestedAt: RFC3339.text(erasure.timeMicroseconds),
-            payments: erasure.payments,
-            waitingForNodes: state.purges.unpurged(erasure.purge, among: coordinator.members),
-            waitingForBackup: state.backups.log != nil && state.privacy.erasuresBackedUp < erasure.number)
-    }
-
-    /// Those with higher numbers, once this node's PostgreSQL has applied them, and an entry at or after the last.
-    package func appliedErasures(after number: UInt64) async throws -> (erasures: [Erasure], index: LogIndex) {
-        let (privacy, index) = try await coordinator.read { state, _ in (state.privacy, state.applied) }
-        try await store.waitUntilApplied(index, deadline: coordinator.requestDeadline)
-        return (privacy.erasures.filter { $0.number > number }, index)
-    }
-
-    /// When the oldest erasure was requested that this node's files, or the backup, do not follow yet. Never waits.
-    package var pendingErasureMicroseconds: Int64? {
-        let (privacy, purges, hasBackups) = coordinator.known { ($0.privacy, $0.purges, $0.backups.log != nil) }
-        let purge = purges.report(of: coordinator.node.number).purge
-        return privacy.erasures.first { $0.purge > purge || hasBackups && $0.number > privacy.erasuresBackedUp }?
-            .timeMicroseconds
-    }
-
-    public func export(_ userID: String, after cursor: UserExport.Cursor?) async throws(BackendError) -> UserExport {
-        let keys = blindIndex.keys(of: userID, in: .user)
+    public func export(_ subject: DataSubject, after cursor: UserExport.Cursor?) async throws(BackendError)
+        -> UserExport
+    {
+        let userID = subject.text
+        let keys = subject.mayBeID ? blindIndex.keys(of: userID, in: .user) : []
         var export = UserExport()
-        var query = TransactionQuery(TransactionFilter())
-        (query.userID, query.limit) = (userID, Self.paymentsPerExport)
-        var position = EntryPosition.start
-        switch cursor {
-        case nil:
+        if cursor == nil, subject.mayBeID {
             export.profile = try await coordinator.labels.userProfile(userID, consistency: .linearizable)
             if let hold = try await coordinator.control().privacy.hold(of: keys) { export.hold = try view(hold) }
             export.lists = try await coordinator.lists.lists(ofUser: userID)
-        case .payments(let after): query.after = after
+        }
+        var position = EntryPosition.start
+        switch cursor {
+        case nil: try await addPayments(of: subject, after: nil, to: &export)
+        case .payments(let after): try await addPayments(of: subject, after: after, to: &export)
         case .deadLetters(let after):
             position = after
-            query.limit = 0
             try coordinator.checkReads()
         }
-        if query.limit > 0 {
-            let page = try await coordinator.payments.transactions(query)
-            export.payments = page.records
-            export.labels = try await coordinator.query(.linearizable) {
-                try await $0.labels(of: page.records.map(\.id), atLeast: $1, deadline: $2)
-            }
-            for payment in page.records where payment.decision.ruling.isAlert {
-                if let alert = try await AlertService(coordinator).alert(payment.id, consistency: .linearizable) {
-                    export.alerts.append(alert)
-                }
-            }
-            export.next = page.next.map { .payments($0) }
-            guard export.next == nil else { return export }
-        }
+        guard export.next == nil, subject.mayBeID else { return export }
         // Dead letters have no index by user.
         let end = ContinuousClock.now + .seconds(1)
         repeat {
-            let page = try await coordinator.query(.linearizable) {
-                try await $0.deadLetters(of: keys, after: position, atLeast: $1, deadline: $2)
-            }
-            for letter in page.letters {
-                let holders = try await coordinator.ids(ofReferences: letter.foreignReferences)
-                guard holders.allSatisfy({ $0 == nil }) else { continue }
-                export.deadLetters.append(try coordinator.kafka.view(letter.stored))
-            }
+            let page = try await deadLetters(of: keys, after: position)
+            export.deadLetters += try page.letters.map(coordinator.kafka.view)
             guard let next = page.next else { return export }
             position = next
         } while export.deadLetters.isEmpty && .now < end
         export.next = .deadLetters(position)
         return export
+    }
+
+    /// Adds the next payments of the customer and of the guests, newest first, with their labels and alerts.
+    private func addPayments(
+        of subject: DataSubject, after cursor: TransactionCursor?, to export: inout UserExport
+    ) async throws(BackendError) {
+        var pages: [Page<TransactionView, TransactionCursor>] = []
+        if subject.mayBeID {
+            var query = TransactionQuery(TransactionFilter())
+            query.userID = subject.text
+            query.limit = Self.paymentsPerPage
+            query.after = cursor
+            pages.append(try await coordinator.payments.transactions(query))
+        }
+        if let detail = subject.detail, !subject.mayBeID || coordinator.clusterVersion >= .v0_6 {
+            let page = try await payments(with: detail, subject.text, after: cursor)
+            pages.append(Page(page.records.filter(\.transaction.userID.isEmpty), next: page.next))
+        }
+        func place(_ cursor: TransactionCursor) -> (Int64, TransactionID) { (cursor.occurredAtMicroseconds, cursor.id) }
+        func place(_ view: TransactionView) -> (Int64, TransactionID) {
+            (view.transaction.occurredAtMicroseconds, view.id)
+        }
+        // Both lists are complete down to the later of their ends.
+        let next = pages.compactMap(\.next).max { place($0) < place($1) }
+        let payments = pages.flatMap(\.records).filter { view in next.map { place(view) >= place($0) } ?? true }
+        export.payments = payments.sorted { place($0) > place($1) }
+        export.labels = try await coordinator.query(.linearizable) {
+            try await $0.labels(of: payments.map(\.id), atLeast: $1, deadline: $2)
+        }
+        for payment in export.payments where payment.decision.ruling.isAlert {
+            if let alert = try await AlertService(coordinator).alert(payment.id, consistency: .linearizable) {
+                export.alerts.append(alert)
+            }
+        }
+        export.next = next.map { .payments($0) }
+    }
+
+    /// The next payments of customers and guests that have this value.
+    func payments(
+        with detail: SharedDetail, _ value: String, after cursor: TransactionCursor?
+    ) async throws(BackendError) -> Page<TransactionView, TransactionCursor> {
+        let key = detail.searchKey(of: value, blindIndex.field)
+        var query = TransactionQuery(TransactionFilter())
+        query.filter.detailKey = key
+        query.limit = Self.paymentsPerPage
+        query.after = cursor
+        let page = try await coordinator.payments.transactions(query)
+        let matching = page.records.filter { payment in
+            payment.transaction.fields.all.contains {
+                SharedDetail(field: $0.name) == detail && detail.searchKey(of: $0.value, blindIndex.field) == key
+            }
+        }
+        return Page(matching, next: page.next)
+    }
+
+    /// The user's dead letters among the next hundred.
+    func deadLetters(
+        of userKeys: [UInt64], after position: EntryPosition
+    ) async throws(BackendError) -> (letters: [StoredDeadLetter], next: EntryPosition?) {
+        let page = try await coordinator.query(.linearizable) {
+            try await $0.deadLetters(of: userKeys, after: position, atLeast: $1, deadline: $2)
+        }
+        var letters: [StoredDeadLetter] = []
+        for letter in page.letters {
+            let holders = try await coordinator.ids(ofReferences: letter.foreignReferences)
+            if holders.allSatisfy({ $0 == nil }) { letters.append(letter.stored) }
+        }
+        return (letters, page.next)
     }
 }
 

@@ -2,6 +2,7 @@ import Basics
 import Detection
 public import Ledger
 import Replica
+import Security
 
 /// Why payments pass the `Intake`.
 public enum IntakePurpose: Sendable {
@@ -15,10 +16,12 @@ extension Coordinator {
     /// The intake with the placeholders and declared fields in force, as far as this node has applied the log.
     public var intake: Intake {
         let lookUp = options.ipLookUp
+        let cardHash = blindIndex.field
         return known { state in
             var intake = Intake(
                 placeholders: state.registry.placeholders, declared: state.registry.program.fields, lookUp: lookUp)
             intake.blocks = state.registry.valueLists.blocks
+            intake.cardHash = state.clusterVersion == .v0_5 ? nil : cardHash
             return intake
         }
     }
@@ -47,12 +50,12 @@ extension Coordinator {
 
     /// Passes the details that an outcome adds to its payment through the `Intake`, and counts what it finds.
     package func prepared(_ report: OutcomeReport) -> OutcomeReport {
-        guard report.hasDetails else { return report }
+        guard report.mayAmend else { return report }
         var details = SubmittedTransaction(detailsOf: report)
         let removed = intake.prepare(&details)
         intakeWatch.count(details, removed: removed, isLive: false)
         return OutcomeReport(
-            id: report.id, outcome: report.outcome, code: report.code,
+            id: report.id, outcome: report.outcome, code: details.transaction.outcomeCode,
             providerReference: details.transaction.providerReference, fields: details.transaction.fields)
     }
 
@@ -71,6 +74,7 @@ extension Coordinator {
 extension SubmittedTransaction {
     fileprivate init(detailsOf report: OutcomeReport) {
         self.init(transaction: Transaction(amount: .noMoney, occurredAtMicroseconds: 0))
+        transaction.outcomeCode = report.code
         transaction.providerReference = report.providerReference
         transaction.fields = report.fields
     }

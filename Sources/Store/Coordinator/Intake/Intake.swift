@@ -5,7 +5,7 @@ public import Security
 
 /// What the receiving node does with a valid payment before it seals it, for the API, Kafka and imports alike.
 ///
-/// It removes placeholders, adds the `IPFacts`, and finds own fields that do not fit their declared types. Those stay in
+/// It removes placeholders and card data, adds the `IPFacts`, and finds own fields that do not fit their declared types. Those stay in
 /// the payment, where rules read them as unknown: trying a rule must not change what is stored.
 ///
 /// The placeholders and the IP databases may change between a payment and its repetition. The fingerprint therefore covers
@@ -20,6 +20,8 @@ public struct Intake: Sendable {
     private let declared: [DeclaredField]
     private let lookUp: IPLookUp?
     var blocks = Blocks()
+    /// Makes the tokens of card numbers. Nil while an upgrade is unfinished, because earlier nodes can't read tokens.
+    package var cardHash: SipHash?
 
     public init(placeholders: Placeholders, declared: [DeclaredField] = [], lookUp: IPLookUp? = nil) {
         self.lookUp = lookUp
@@ -37,7 +39,8 @@ public struct Intake: Sendable {
     public func prepare(_ submitted: inout SubmittedTransaction) -> [Placeholders.Field] {
         let original = submitted.transaction
         let removed = submitted.transaction.remove(placeholders)
-        if addIPFacts(to: &submitted) || !removed.isEmpty { submitted.beforeIntake = original }
+        let hadCardData = removeCardData(from: &submitted)
+        if addIPFacts(to: &submitted) || !removed.isEmpty || hadCardData { submitted.beforeIntake = original }
         let fields = submitted.transaction.fields
         guard !fields.isEmpty else { return removed }
         for field in declared {
@@ -46,6 +49,16 @@ public struct Intake: Sendable {
             submitted.warnings.append(InvalidField(field: "fields.\(field.name)", reason: reason))
         }
         return removed
+    }
+
+    /// Returns whether the payment had any.
+    private func removeCardData(from submitted: inout SubmittedTransaction) -> Bool {
+        guard let cardHash else { return false }
+        let warnings = submitted.transaction.removeCardData(cardHash)
+        guard !warnings.isEmpty else { return false }
+        submitted.warnings += warnings
+        submitted.sent = nil
+        return true
     }
 
     /// Returns whether it has added a field. A field that the payment already has is not replaced.

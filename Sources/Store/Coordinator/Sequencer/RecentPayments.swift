@@ -145,6 +145,7 @@ package final class RecentPayments: Sendable {
         page.earliestMicroseconds = min(page.earliestMicroseconds, payment.record.occurredAtMicroseconds)
         page.bytes += MemoryLayout<Payment>.stride + overheadBytes
         page.bytes += payment.record.body.count + payment.record.reasons.count
+        page.bytes += payment.record.sealedReasons?.count ?? 0
         page.payments.append(payment)
     }
 
@@ -171,8 +172,16 @@ package final class RecentPayments: Sendable {
             // Imported payments are not here, but the import may have labelled one that came live.
             for page in pages.indices { pages[page].removePayments { $0.labelledAtMicroseconds != nil } }
         }
+        if let transfers = (change as? PayeeErasure).map({ Set($0.transfers) }) {
+            for page in pages.indices { pages[page].removePayments { transfers.contains($0.record.id) } }
+        }
+        if let step = change as? RowUpgrade, step.first.table == .payments {
+            let ids = step.first.row...max(step.first.row, step.last)
+            for page in pages.indices { pages[page].removePayments { ids.contains($0.record.id.rawValue) } }
+        }
         switch change as? PrivacyChange {
-        case .erase(_, let keys, _, _):
+        case .erase(_, let userKeys, _, _):
+            let keys = Set(userKeys)
             for page in pages.indices { pages[page].removePayments { keys.contains($0.record.userKey) } }
         case .expire(let expiry):
             let verdicts: [Verdict?] = [nil, .fraud, .legitimate]

@@ -122,6 +122,10 @@ public struct Approvals: Sendable, Equatable {
         for index in pending.indices { pending[index].change = pending[index].change?.resealed(by: resealer) }
     }
 
+    mutating func replaceTexts(_ replace: TextReplacement) {
+        for index in pending.indices { pending[index].change = pending[index].change?.replacingTexts(replace) }
+    }
+
     /// Converts the texts of rules that wait, as the registry converts those that it has: see `RuleConversion`.
     mutating func convertRules() {
         for index in pending.indices {
@@ -133,8 +137,11 @@ public struct Approvals: Sendable, Equatable {
         }
     }
 
-    /// Closes the pending requests that would put an erased user into a list.
+    /// Closes the pending requests that would put an erased user's value into a list, and erases the reasons that name
+    /// the user from the others.
     package mutating func erase(_ userKeys: [UInt64], at time: Int64) {
+        let userKeys = Set(userKeys)
+        replaceTexts { sealed, key in userKeys.contains(key) ? [] : sealed }
         close(as: .dropped, note: "it names a customer who was erased", at: time) { request in
             request.change?.listedValues.contains { userKeys.contains($0.key) } ?? false
         }

@@ -158,10 +158,20 @@ public enum ReviewNote {
     public static let maximumLength = 4_096
     static let maximumSealedBytes = String.maximumBytesPerCharacter * maximumLength + Sealer.overhead
 
-    /// Seals the text, so that it opens only with this review's number.
+    /// Seals the text without its card data, so that it opens only with this review's number.
     public static func seal(_ text: String, of number: UInt128, _ sealer: Sealer) -> [UInt8] {
         precondition(text.hasAtMost(characters: maximumLength), "a note is bounded")
-        return sealer.seal(Array(text.utf8), associatedData: withUnsafeBytes(of: number.bigEndian, Array.init))
+        let masked = CardData.masked(text, sealer.blindIndex.field)
+        return sealer.seal(Array(masked.utf8), associatedData: withUnsafeBytes(of: number.bigEndian, Array.init))
+    }
+
+    /// A stored note without its card data. Every node gets the same bytes. Nil if it has none.
+    package static func masked(_ sealed: [UInt8], of number: UInt128, _ sealer: Sealer) throws -> [UInt8]? {
+        let text = try open(sealed, of: number, sealer)
+        let masked = CardData.masked(text, sealer.blindIndex.field)
+        guard masked != text else { return nil }
+        let associatedData = withUnsafeBytes(of: number.bigEndian, Array.init)
+        return try sealer.seal(Array(masked.utf8), associatedData: associatedData, derivedFrom: sealed)
     }
 
     public static func open(_ sealed: [UInt8], of number: UInt128, _ sealer: Sealer) throws -> String {

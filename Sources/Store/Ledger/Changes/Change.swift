@@ -25,8 +25,9 @@ public protocol Change: ByteCodable, Sendable, Equatable {
     /// Makes the change, without reading a clock or a database. Unless the outcome's effect is `changed`, the ledger
     /// drops all that it did.
     func apply(to state: inout ControlState, _ entry: ChangeEntry) throws(SecurityError) -> Outcome
-    /// Changes the profiles and the other records. It runs only after an `apply` whose effect was `changed`.
-    func apply(to profiles: inout Profiles)
+    /// Changes the profiles and the other records. It runs only after an `apply` whose effect was `changed`, and gets
+    /// the state that this has left.
+    func apply(to profiles: inout Profiles, after state: ControlState)
     /// Returns the part of the change that the log must hold.
     func effectivePart(given outcome: Outcome) -> Self
 }
@@ -39,7 +40,7 @@ extension Change {
     public var rowCount: Int { 0 }
     public mutating func prepare(for state: ControlState, by leader: LeaderView) -> Outcome? { nil }
     public mutating func reconcile(with state: borrowing LedgerState) -> Outcome? { nil }
-    public func apply(to profiles: inout Profiles) {}
+    public func apply(to profiles: inout Profiles, after state: ControlState) {}
     public func effectivePart(given outcome: Outcome) -> Self { self }
 
     func equals(_ other: any Change) -> Bool { other as? Self == self }

@@ -67,7 +67,7 @@ extension LedgerState {
 
     mutating func apply(_ change: some Change, resulting changed: ControlState) {
         control = changed
-        change.apply(to: &profiles)
+        change.apply(to: &profiles, after: changed)
         adoptCounters()
     }
 }

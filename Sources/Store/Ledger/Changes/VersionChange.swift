@@ -1,4 +1,5 @@
 public import Basics
+public import Detection
 
 /// Founds a cluster, or finishes its upgrade: from the next entry on, all nodes use this version. Every member must
 /// know it.
@@ -45,8 +46,15 @@ public struct VersionChange: Change {
         state.clusterVersion = version
         if state.activity == nil { state.activity = Activity(startMicroseconds: entry.timeMicroseconds) }
         let isNew = before == .initial && state.transactionCount == 0
+        if !before.encryptsAllValues, version.encryptsAllValues, !isNew { state.rowUpgrade = RowUpgrade.start }
         _ = RegistryChange.upgrade(version, isNew: isNew).apply(to: &state, entry)
         return .changed
+    }
+
+    public func apply(to profiles: inout Profiles, after state: ControlState) {
+        // A conversion makes all records again, and ends with these.
+        guard version == .v0_6, !isConversion else { return }
+        profiles.records.insertTombstones(ofEarlierErasuresIn: state.privacy)
     }
 
     public func encode(into writer: inout ByteWriter) {

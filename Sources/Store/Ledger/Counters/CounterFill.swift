@@ -35,7 +35,7 @@ public struct CounterFill: Change {
         erasures == state.privacy.erasureCount ? .changed : .refused
     }
 
-    public func apply(to profiles: inout Profiles) { profiles.fill(step, with: parts) }
+    public func apply(to profiles: inout Profiles, after state: ControlState) { profiles.fill(step, with: parts) }
 
     public func encode(into writer: inout ByteWriter) { writer.put(step, parts, erasures) }
 

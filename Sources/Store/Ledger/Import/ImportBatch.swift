@@ -65,6 +65,8 @@ public struct ImportOutcome: Sendable, Equatable {
     public var labels = 0
     /// The number of labels whose payments the ledger does not have.
     public var unknownLabels = 0
+    /// The number of payments from before their customers' erasures, which were left out.
+    public var erased = 0
     /// These ids belong to other content already. If there are any, nothing was stored.
     public var reused: [TransactionID] = []
 
@@ -145,14 +147,22 @@ extension ProposedImport: ByteCodable {
 
 extension ImportOutcome: ByteCodable {
     public static let minimumByteCount = 16
+    /// Precedes the number of erased payments, if there are any. No other number is so large.
+    private static let erasedMark = UInt32.max
 
     public func encode(into writer: inout ByteWriter) {
+        if erased > 0 { writer.put(Self.erasedMark, UInt32(erased)) }
         for count in [payments, labels, unknownLabels] { writer.write(UInt32(count)) }
         writer.writeArray(reused)
     }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
-        payments = Int(try reader.read(UInt32.self))
+        var first = try reader.read(UInt32.self)
+        if first == Self.erasedMark {
+            erased = Int(try reader.read(UInt32.self))
+            first = try reader.read()
+        }
+        payments = Int(first)
         labels = Int(try reader.read(UInt32.self))
         unknownLabels = Int(try reader.read(UInt32.self))
         reused = try reader.readArray()

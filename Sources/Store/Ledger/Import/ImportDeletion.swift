@@ -59,7 +59,7 @@ public struct ImportDeletion: Change {
     }
 
     /// The ids and references are free at once, for the corrected import and for live payments.
-    public func apply(to profiles: inout Profiles) {
+    public func apply(to profiles: inout Profiles, after state: ControlState) {
         let keys = payments.flatMap { [RecordKey($0.id)] + $0.references.map { RecordKey($0) } }
         profiles.records.prefetch(keys)
         for key in keys { profiles.records[entry: key] = nil }

@@ -24,7 +24,7 @@ extension LedgerState {
         return Set(records.map(\.id).filter { fingerprint(of: $0) != nil } + named)
     }
 
-    /// On the leader, drops what is stored already, and makes an entry of the rest. Each payment is judged with all
+    /// On the leader, drops what is stored already or was erased, and makes an entry of the rest. Each payment is judged with all
     /// payments and labels before it in the profiles.
     ///
     /// A label counts only if it is later than the latest label of its payment, so an import that comes again changes
@@ -41,10 +41,15 @@ extension LedgerState {
         prefetch(batch.records.lazy.map(\.indexed))
         let stored = completing(stored)
         var draft = ImportDraft(bodyReader(sealer, at: time, merchantNames: judge.merchantNames), at: time)
+        var erased = 0
         for step in ImportStep.all(payments: batch.records.count, labels: batch.labels) {
             switch step {
             case .payment(let index):
                 let record = batch.records[index]
+                guard !wasErased(record, sealer) else {
+                    erased += 1
+                    continue
+                }
                 let named = record.references.compactMap(knownKey)
                 try draft.add(
                     record, batch.courses[index],
@@ -54,13 +59,14 @@ extension LedgerState {
             }
         }
         var outcome = draft.outcome
+        if control.clusterVersion.keepsTombstones { outcome.erased = erased }
         guard outcome.reused.isEmpty, !draft.records.isEmpty || !draft.entry.reports.isEmpty else {
             return StateUpdate(outcome)
         }
         outcome.payments = draft.records.count
         outcome.labels = draft.entry.reports.count
 
-        var scoring = Scoring(draft.records, by: judge, at: time, mode: .imported)
+        var scoring = Scoring(draft.records, by: judge, at: time, mode: .imported, in: control, sealer)
         scoring.ownModes = draft.courses.map { Ruling.Mode(importing: $0) }
         var decided: (records: [LedgerRecord], reports: [LedgerReport]) = ([], [])
         let undo = applyAhead(at: time) { state, mark in decided = state.apply(draft.entry, &scoring, mark) }

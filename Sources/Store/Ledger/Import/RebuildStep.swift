@@ -79,7 +79,7 @@ public struct RebuildStep: Change {
         return .changed
     }
 
-    public func apply(to profiles: inout Profiles) {
+    public func apply(to profiles: inout Profiles, after state: ControlState) {
         profiles.replace(records)
         if let end { profiles.replace(end.shared) }
     }

@@ -10,6 +10,10 @@ struct IndexEntry {
         case payment(Payment)
         /// For `IdempotencyKey.lifetimeMicroseconds` after this time.
         case since(Int64)
+        /// For ever: see `LedgerState.wasErased`.
+        case erased(at: Int64)
+
+        fileprivate enum Tag: UInt8, ByteCodable { case since, payment, erased }
     }
 
     /// Enough to find the entries whose payments an erasure or retention may have deleted.
@@ -30,10 +34,14 @@ struct IndexEntry {
 
         var hasShortKey: Bool { userKey == Self.shortKey(ofUser: userKey) }
 
+        /// With a short key, also true for the few other customers who have the same.
+        func belongs(toUser key: UInt64) -> Bool { userKey == key || userKey == Self.shortKey(ofUser: key) }
+
         static func day(of microseconds: Int64) -> Int32 { Int32(clamping: microseconds / dayMicroseconds) }
     }
 
-    /// The fingerprint of what was sent. For a label's number, it is the label's outcome.
+    /// The fingerprint of what was sent. For a label's number, it is the label's outcome, and for a tombstone
+    /// `PrivacyState.deletions` after its erasure.
     let content: UInt64
     var lifetime: Lifetime
     /// The payments of a reference or an Idempotency-Key.
@@ -54,13 +62,14 @@ extension IndexEntry: ByteCodable {
         writer.write(content)
         switch lifetime {
         case .payment(let payment):
-            true.encode(into: &writer)
+            Lifetime.Tag.payment.encode(into: &writer)
             writer.write(payment.userKey)
             writer.write(payment.day)
             writer.write(payment.deletions)
         case .since(let start):
-            false.encode(into: &writer)
-            writer.write(start)
+            writer.put(Lifetime.Tag.since, start)
+        case .erased(let time):
+            writer.put(Lifetime.Tag.erased, time)
         }
         guard let payments else { return }
         writer.write(payments.first.rawValue)
@@ -70,10 +79,11 @@ extension IndexEntry: ByteCodable {
     /// Reads to the end of the bytes, because nothing else shows whether the entry has `payments`.
     init(from reader: inout ByteReader) throws(MalformedBytes) {
         content = try reader.read()
-        if try Bool(from: &reader) {
+        switch try Lifetime.Tag(from: &reader) {
+        case .payment:
             lifetime = try .payment(Payment(userKey: reader.read(), day: reader.read(), deletions: reader.read()))
-        } else {
-            lifetime = .since(try reader.read())
+        case .since: lifetime = .since(try reader.read())
+        case .erased: lifetime = .erased(at: try reader.read())
         }
         guard !reader.isAtEnd else {
             payments = nil

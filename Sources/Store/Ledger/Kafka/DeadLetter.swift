@@ -8,7 +8,8 @@ public struct DeadLetter: Sendable, Equatable {
     public let offset: Int64
     /// A code for programs: 1...`maximumReasonBytes` of a-z, 0-9 and `_`.
     public let reason: String
-    /// An explanation for people, of at most `maximumDetailBytes` bytes.
+    /// An explanation for people, of at most `maximumDetailBytes` bytes. A stored letter has it in its content: see
+    /// `protected`.
     public let detail: String
     /// It is set if the record was valid, but its id belongs to another payment. `content` is then its
     /// `TransactionBody`, sealed as in `LedgerRecord`. Otherwise `content` is a `DeadLetterContent`.
@@ -73,12 +74,13 @@ extension DeadLetter: ByteCodable {
 /// A record as it arrived, kept so that people can inspect it. It is sealed, because it may be a faulty payment.
 ///
 ///     0  version, 1
-///     1  what follows: 1 a key, 2 a value, 8 notes; 4: something was cut off
+///     1  what follows: 1 a key, 2 a value, 8 notes, 16 a detail; 4: something was cut off
 ///     2  byte count of the value as it came, 4 bytes
 ///     6  key, if any: a 32-bit length and the bytes
 ///        headers: a 16-bit count; each a 16-bit length, its name, one byte whether it has a value, and that as the key
 ///        value, if any: as the key
 ///        `DeadLetterNotes`, if any
+///        the letter's detail, if any
 ///
 /// What is sealed has 64 KiB at most: first the value is cut off, then headers, then the key. The associated data are
 /// `topic/partition/offset`.
@@ -97,9 +99,10 @@ public struct DeadLetterContent: Sendable, Equatable {
     public let headers: [Header]
     public let value: [UInt8]?
     /// The size of the value before anything was cut off.
-    public let valueByteCount: Int
+    public private(set) var valueByteCount: Int
     public private(set) var isCut: Bool
     public let notes: DeadLetterNotes?
+    let detail: String?
 
     public static let byteLimit = 65_536
     private static let version: UInt8 = 1
@@ -116,12 +119,18 @@ public struct DeadLetterContent: Sendable, Equatable {
         static let hasValue: UInt8 = 2
         static let isCut: UInt8 = 4
         static let hasNotes: UInt8 = 8
+        static let hasDetail: UInt8 = 16
     }
 
     /// Keeps a record as the stream gave it, and cuts off what exceeds `byteLimit`.
     public init(key: [UInt8]?, headers: [Header] = [], value: [UInt8]?, notes: DeadLetterNotes? = nil) {
+        self.init(key: key, headers: headers, value: value, notes: notes, detail: nil)
+    }
+
+    private init(key: [UInt8]?, headers: [Header], value: [UInt8]?, notes: DeadLetterNotes?, detail: String?) {
         self.notes = notes
-        var left = Self.byteLimit - Self.frontByteCount - (notes?.encoded.count ?? 0)
+        self.detail = detail
+        var left = Self.byteLimit - Self.frontByteCount - (notes?.encoded.count ?? 0) - (detail?.encoded.count ?? 0)
         func truncate(_ bytes: [UInt8]?, _ isCut: inout Bool) -> [UInt8]? {
             guard let bytes else { return nil }
             let kept = Array(bytes.prefix(max(0, left)))
@@ -147,6 +156,16 @@ public struct DeadLetterContent: Sendable, Equatable {
         self.isCut = isCut
     }
 
+    /// The same record with a detail, and with `transform` applied to its key, its headers and its value.
+    func replacing(detail: String, _ transform: ([UInt8]) -> [UInt8]) -> DeadLetterContent {
+        var content = DeadLetterContent(
+            key: key.map(transform), headers: headers.map { Header(name: $0.name, value: $0.value.map(transform)) },
+            value: value.map(transform), notes: notes, detail: detail)
+        content.valueByteCount = valueByteCount
+        content.isCut = content.isCut || isCut
+        return content
+    }
+
     static var notKept: DeadLetterContent {
         var content = DeadLetterContent(key: nil, value: nil)
         content.isCut = true
@@ -156,6 +175,13 @@ public struct DeadLetterContent: Sendable, Equatable {
     /// Seals the content for its partition and offset, so that it opens for no other.
     public func seal(at offset: Int64, of partition: StreamPartition, _ sealer: Sealer) -> [UInt8] {
         sealer.seal(encoded, associatedData: Self.origin(offset, partition))
+    }
+
+    /// Every node gets the same bytes.
+    func seal(
+        at offset: Int64, of partition: StreamPartition, _ sealer: Sealer, derivedFrom source: [UInt8]
+    ) throws -> [UInt8] {
+        try sealer.seal(encoded, associatedData: Self.origin(offset, partition), derivedFrom: source)
     }
 
     /// Opens what `seal` gave. Throws `SecurityError`, or `MalformedBytes` for what was sealed and is no dead letter.
@@ -172,6 +198,7 @@ public struct DeadLetterContent: Sendable, Equatable {
         if value != nil { flags |= Flag.hasValue }
         if isCut { flags |= Flag.isCut }
         if notes != nil { flags |= Flag.hasNotes }
+        if detail != nil { flags |= Flag.hasDetail }
         writer.write(flags)
         writer.write(UInt32(clamping: valueByteCount))
         if let key { writer.writeBlock(key) }
@@ -182,6 +209,7 @@ public struct DeadLetterContent: Sendable, Equatable {
         }
         if let value { writer.writeBlock(value) }
         notes?.encode(into: &writer)
+        if let detail { writer.writeString(detail) }
         return writer.bytes
     }
 
@@ -201,6 +229,7 @@ public struct DeadLetterContent: Sendable, Equatable {
         self.headers = headers
         value = flags & Flag.hasValue == 0 ? nil : Array(try reader.readBlock())
         notes = flags & Flag.hasNotes == 0 ? nil : try DeadLetterNotes(from: &reader)
+        detail = flags & Flag.hasDetail == 0 ? nil : try reader.readString()
         try reader.expectEnd()
     }
 

@@ -120,7 +120,7 @@ extension KeyChange: Change {
 public struct ResealStep: Sendable, Equatable {
     /// The tables with sealed values, in the order of resealing.
     public enum Table: UInt8, Sendable, CaseIterable, ByteCodable {
-        case payments, reviews, deadLetters, changes, amendments
+        case payments, reviews, deadLetters, changes, amendments, reasons
     }
 
     public struct Position: Sendable, Equatable {
@@ -149,6 +149,7 @@ public struct ResealStep: Sendable, Equatable {
     func next(in version: ClusterVersion) -> Position? {
         guard last == .max else { return Position(table: first.table, row: last + 1) }
         if first.table == .changes, !version.hasAmendments { return nil }
+        if first.table == .amendments, !version.encryptsAllValues { return nil }
         return Table(rawValue: first.table.rawValue + 1).map { Position(table: $0, row: 0) }
     }
 }

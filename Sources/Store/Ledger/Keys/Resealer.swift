@@ -29,6 +29,10 @@ public struct Resealer {
         reseal(sealed, id.withBigEndianBytes(Array.init))
     }
 
+    package func reasons(_ sealed: [UInt8], of id: TransactionID) -> [UInt8] {
+        reseal(sealed, StoredReasons.associatedData(id))
+    }
+
     package func reviewNote(_ sealed: [UInt8], of number: UInt128) -> [UInt8] {
         reseal(sealed, withUnsafeBytes(of: number.bigEndian, Array.init))
     }

@@ -73,6 +73,15 @@ struct ListEntries: Sendable, Equatable {
         secondaryNumbers[number] != nil || self[number]?.value.keys.contains(number) == true
     }
 
+    func hasReason(among keys: Set<UInt64>) -> Bool {
+        var isFound = false
+        bySerial.visit { _, entry in
+            isFound = entry.details.reason.map { keys.contains($0.key) } ?? false
+            return !isFound
+        }
+        return isFound
+    }
+
     /// An entry that replaces another keeps that one's position in the list.
     mutating func put(_ entry: Entry) {
         if let serial = serials[entry.value.key], let old = bySerial[serial] {

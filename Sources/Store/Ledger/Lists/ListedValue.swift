@@ -79,19 +79,29 @@ extension RegistryChange {
         }
     }
 
+    /// The reason that the change gives for its entries.
+    package var listedReason: SealedText? {
+        switch self {
+        case .putList(_, _, _, _, let details), .addToList(_, _, let details): details.reason
+        default: nil
+        }
+    }
+
     package func replacingTexts(_ replace: TextReplacement) -> RegistryChange {
         replacingTexts(ofValues: replace, ofReason: replace)
     }
 
-    /// The change without the ids of an erased user, and without a reason that was given for that user. The hashes
-    /// stay, so a list goes on matching.
+    /// The change without the values of an erased user, and without a reason that was given for that user or names them.
+    /// The hashes stay, so a list goes on matching.
     ///
     /// - Parameter withSharedReasons: also removes a reason that was given for other entries too. A stored erasure
     ///   without `unread` does that: see `PrivacyChange.erase`.
-    package func erasing(_ userKeys: [UInt64], withSharedReasons: Bool) -> RegistryChange {
-        guard listedValues.contains(where: { userKeys.contains($0.key) }) else { return self }
+    package func erasing(_ userKeys: Set<UInt64>, withSharedReasons: Bool) -> RegistryChange {
+        let namesUser = listedReason.map { userKeys.contains($0.key) } ?? false
+        guard namesUser || listedValues.contains(where: { userKeys.contains($0.key) }) else { return self }
         let keepsReason =
-            !withSharedReasons && listedValues.contains { !userKeys.contains($0.key) && !$0.sealed.isEmpty }
+            !withSharedReasons && !namesUser
+            && listedValues.contains { !userKeys.contains($0.key) && !$0.sealed.isEmpty }
         return replacingTexts(
             ofValues: { userKeys.contains($1) ? [] : $0 }, ofReason: { sealed, _ in keepsReason ? sealed : [] })
     }
@@ -129,19 +139,22 @@ extension DetectionRegistry {
         for list in lists.values.indices { lists.values[list].values.replaceTexts(replace) }
     }
 
-    /// Whether a list has one of these keys, with a text that no erasure has removed.
-    package func listsName(anyOf keys: [UInt64]) -> Bool {
-        lists.values.contains { list in keys.contains { list[$0]?.value.sealed.isEmpty == false } }
+    /// The number of entries that have one of these keys, with a text that no erasure has removed.
+    package func readableEntries(among keys: [UInt64]) -> Int {
+        lists.values.reduce(0) { count, list in count + keys.count { list[$0]?.value.sealed.isEmpty == false } }
     }
 
     /// Does to the lists what `RegistryChange.erasing` does to a change. Only entries that were added together have the
     /// same sealed reason.
     mutating func erase(_ userKeys: [UInt64], withSharedReasons: Bool) {
         let entries = lists.values.flatMap { list in userKeys.compactMap { list[$0] } }
-        guard !entries.isEmpty else { return }
+        let erased = Set(userKeys)
+        // The first key is never that of a reason.
+        let namesUser = userKeys.count > 1 && lists.values.contains { $0.values.hasReason(among: erased) }
+        guard !entries.isEmpty || namesUser else { return }
         endAllowances(ofUsers: userKeys)
         let reasons = withSharedReasons ? entries.compactMap(\.details.reason?.sealed) : []
-        replaceTexts { userKeys.contains($1) || reasons.contains($0) ? [] : $0 }
+        replaceTexts { erased.contains($1) || reasons.contains($0) ? [] : $0 }
         for list in lists.values.indices {
             for key in userKeys {
                 guard var entry = lists.values[list][key] else { continue }

@@ -3,7 +3,7 @@ public import Detection
 
 /// A report as the log holds it, with all that profiles and counters need of its payment.
 public struct LedgerOutcome: Sendable, Equatable {
-    /// The report without its details, and with the code that the payment has afterwards.
+    /// The report without its details. Before version 0.6 it has the code that the payment has afterwards.
     public let report: OutcomeReport
     public let userKey: UInt64
     public package(set) var ruling: Ruling
@@ -26,7 +26,7 @@ public struct LedgerOutcome: Sendable, Equatable {
     }
 }
 
-/// A payment's body again, with the provider's reference and the fields that a report has added.
+/// A payment's body again, with the code, the provider's reference and the fields that a report has added.
 ///
 /// The first body stays, because backtests and training must see a payment as it was judged. Everything else reads the
 /// newest body instead, and so needs no code for late fields. An amendment only adds, so each is longer than the body

@@ -6,7 +6,8 @@ public struct OutcomeReport: Sendable, Equatable {
     /// The payment's id.
     public var id: TransactionID
     public let outcome: PaymentOutcome
-    /// As `PaymentField.outcomeCode`.
+    /// As `PaymentField.outcomeCode`. The leader seals it into an `Amendment`, so a stored report has it only if it is from
+    /// before version 0.6.
     public let code: String?
     /// The provider's reference and the fields are the report's details. A report has them only on its way to the
     /// leader, which seals them into an `Amendment`.
@@ -25,6 +26,8 @@ public struct OutcomeReport: Sendable, Equatable {
     }
 
     public var hasDetails: Bool { providerReference != nil || !fields.isEmpty }
+    /// Whether its entry may have a second body.
+    public var mayAmend: Bool { hasDetails || code != nil }
 }
 
 /// What became of a report. An attempt has one outcome, so a report that comes again can't undo a later one.

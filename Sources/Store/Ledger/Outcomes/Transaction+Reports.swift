@@ -7,7 +7,7 @@ extension Transaction {
         guard let report else { return self }
         var reported = self
         reported.outcome = report.outcome.name
-        reported.outcomeCode = report.code
+        reported.outcomeCode = report.code ?? outcomeCode
         return reported
     }
 
@@ -40,8 +40,16 @@ extension Transaction {
         return .accepted
     }
 
-    /// Whether both differ at most in what a report can bring.
-    func isSameAttempt(as other: Transaction) -> Bool { withoutReport == other.withoutReport }
+    /// Whether both differ at most in what a report can bring, and in a payee that was erased.
+    func isSameAttempt(as other: Transaction) -> Bool {
+        var one = withoutReport
+        var other = other.withoutReport
+        if one.hasErasedPayee || other.hasErasedPayee {
+            one.erasePayee()
+            other.erasePayee()
+        }
+        return one == other
+    }
 
     private var withoutReport: Transaction {
         var bare = self

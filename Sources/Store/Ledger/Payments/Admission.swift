@@ -10,10 +10,11 @@ import Security
 ///
 /// For each group, in order:
 /// 1. A key less than 24 hours old decides: `duplicateKey` for the same content, else `keyReused`.
-/// 2. An id that is known with other content refuses the whole group (`idReused`), whether it is known from an earlier
+/// 2. A record from before its customer's erasure is dropped: see `LedgerState.wasErased`.
+/// 3. An id that is known with other content refuses the whole group (`idReused`), whether it is known from an earlier
 ///    entry, an earlier group or the group itself. With the same content the record is a `duplicate`. The same goes for
 ///    the reference of a record whose id is new.
-/// 3. All other records are new.
+/// 4. All other records are new.
 ///
 /// A group from a stream is admitted if it begins at the next offset of each of its partitions. A record whose id is
 /// known with other content then becomes a dead letter. A record that was still unread when its customer was erased is
@@ -34,7 +35,7 @@ struct Admission {
         case new
         /// The id is known with the same content.
         case dropped
-        /// The customer was erased while the record was unread in its stream.
+        /// The payment is from before its customer's erasure, or was unread in its stream then.
         case erased
         /// The id or a reference is known with other content.
         case idReused, referenceReused
@@ -65,6 +66,7 @@ struct Admission {
     private var bodies: BodyReader
     private let sealer: Sealer
     private let blindIndex: BlindIndex?
+    private let version: ClusterVersion
 
     init(
         _ groups: [ProposedGroup], known: KnownPayments, in state: LedgerState, at time: Int64, sealer: Sealer,
@@ -76,6 +78,7 @@ struct Admission {
         bodies = state.bodyReader(sealer, at: time, merchantNames: judge.merchantNames)
         self.sealer = sealer
         blindIndex = judge.blindIndex
+        version = state.control.clusterVersion
 
         let count = groups.reduce(0) { $0 + $1.records.count }
         draft.own.ids.reserveCapacity(count)
@@ -157,6 +160,9 @@ struct Admission {
             streams.advance(origins[index].range)
             movesStreams = true
             if reused > 0 { origins[index].deadLetters.sort { $0.offset < $1.offset } }
+            guard version.encryptsAllValues else { continue }
+            let partition = origins[index].range.partition
+            origins[index].deadLetters = origins[index].deadLetters.map { $0.protected(in: partition, sealer) }
         }
         let positions = try append(group, fates, at: position)
         if group.isOutOfOrder { outOfOrder.append(positions) }
@@ -220,6 +226,7 @@ struct Admission {
     /// Decides whether the record is new. If so, adds its id and references to the draft, where later records find
     /// them.
     private mutating func admit(_ record: ProposedRecord, _ state: LedgerState) -> RecordFate {
+        guard !state.wasErased(record, sealer) else { return .erased }
         if let fingerprint = draft.own.ids[record.id] ?? state.fingerprint(of: record.id) {
             return fingerprint == record.fingerprint ? .dropped : .idReused
         }
@@ -287,6 +294,7 @@ struct Admission {
                         switch fate {
                         case .new: .accepted(decisions.removeFirst().decision)
                         case .duplicateOf(let id): .duplicateOf(id)
+                        case .erased where version.keepsTombstones: .erased
                         case .dropped, .erased, .idReused, .referenceReused: .duplicate
                         }
                     })

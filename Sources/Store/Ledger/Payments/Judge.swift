@@ -116,8 +116,7 @@ public final class Judge {
                 shadow: shadowScores.isEmpty ? nil : shadowScores[judged.count], choice: assessment.choice)
             scores.fired = assessment.fired
             scores.missingInputs = assessment.missingInputs
-            let decision = ScoredDecision(
-                decision: assessment.decision, score: assessment.score, reasons: json(of: assessment))
+            let decision = ScoredDecision(assessment.ruling, score: assessment.score, reasons: json(of: assessment))
             judged.append((assessment, decision, scores))
         }
         return judged

@@ -32,7 +32,8 @@ extension LedgerState {
         let admission = try Admission(groups, known: known, in: self, at: time, sealer: sealer, judge: judge)
         guard admission.hasChanges else { return StateUpdate(admission.outcomes(with: [], [])) }
 
-        var scoring = Scoring(admission.records, by: judge, at: time, mode: control.registry.observing.mode)
+        var scoring = Scoring(
+            admission.records, by: judge, at: time, mode: control.registry.observing.mode, in: control, sealer)
         scoring.outOfOrder = admission.outOfOrder
         var records: [LedgerRecord] = []
         var newGroups: [LedgerGroup] = []

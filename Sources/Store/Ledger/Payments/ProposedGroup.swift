@@ -129,6 +129,8 @@ public enum RecordOutcome: Sendable, Equatable {
     case duplicate
     /// The ledger has the same reference with the same content, under this id.
     case duplicateOf(TransactionID)
+    /// The payment is from before its customer's erasure, and was not stored.
+    case erased
 }
 
 /// What became of a group. Final once the entry that carries it is committed.
@@ -305,24 +307,29 @@ extension GroupOutcome: ByteCodable {
 
 extension RecordOutcome: ByteCodable {
     public static let minimumByteCount = 1
-    /// These two tags replace the first byte of a `ScoredDecision`, and are greater than every `Decision`.
+    /// These tags replace the first byte of a `ScoredDecision`, and are greater than every `Decision`.
     private static let duplicateTag: UInt8 = 255
     private static let duplicateOfTag: UInt8 = 254
+    private static let erasedTag: UInt8 = 253
 
     public func encode(into writer: inout ByteWriter) {
         switch self {
         case .accepted(let scored): scored.encode(into: &writer)
         case .duplicate: writer.write(Self.duplicateTag)
         case .duplicateOf(let id): writer.put(Self.duplicateOfTag, id)
+        case .erased: writer.write(Self.erasedTag)
         }
     }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
-        guard reader.peek() ?? 0 >= Self.duplicateOfTag else {
+        guard reader.peek() ?? 0 >= Self.erasedTag else {
             self = .accepted(try ScoredDecision(from: &reader))
             return
         }
-        let tag = try reader.read(UInt8.self)
-        self = tag == Self.duplicateTag ? .duplicate : .duplicateOf(try reader.next())
+        switch try reader.read(UInt8.self) {
+        case Self.duplicateTag: self = .duplicate
+        case Self.duplicateOfTag: self = .duplicateOf(try reader.next())
+        default: self = .erased
+        }
     }
 }

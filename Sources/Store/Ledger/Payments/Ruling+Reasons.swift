@@ -12,8 +12,8 @@ extension Ruling {
         }
     }
 
-    /// Recovers a ruling from a stored decision and the notes among its reasons, which are a JSON array.
-    /// `LedgerStore.ruling` does this in SQL.
+    /// Recovers a ruling from a decision and the notes among its reasons, which are a JSON array. Answers between nodes
+    /// have that form, and so have entries from before version 0.6.
     ///
     /// Every note has a dot in its code. The reasons of most payments have no dot, and cost one `memchr`.
     public init(_ decision: Decision, reasons: [UInt8]) {

@@ -8,13 +8,18 @@ public struct ScoredDecision: Sendable, Equatable {
     public var decision: Decision { ruling.decision }
     /// 0...1.
     public let score: Float
-    /// A JSON array, in UTF-8, as it is replicated and stored.
+    /// A JSON array, in UTF-8, with the texts.
     public let reasons: [UInt8]
 
-    public init(decision: Decision, score: Float, reasons: [UInt8]) {
-        ruling = Ruling(decision, reasons: reasons)
+    public init(_ ruling: Ruling, score: Float, reasons: [UInt8]) {
+        self.ruling = ruling
         self.score = score
         self.reasons = reasons
+    }
+
+    /// For bytes that have only the decision, and its notes among the reasons.
+    public init(decision: Decision, score: Float, reasons: [UInt8]) {
+        self.init(Ruling(decision, reasons: reasons), score: score, reasons: reasons)
     }
 
     /// Whether one of the reasons is "no_model". Reasons that come from PostgreSQL have a space after the colon.

@@ -1,5 +1,6 @@
 import Basics
 import Detection
+import Security
 
 /// The leader's decisions about the payments of one entry.
 ///
@@ -14,6 +15,8 @@ struct Scoring: Decisions {
     private let judge: Judge
     private let proposed: [ProposedRecord]
     private let time: Int64
+    /// Nil until the upgrade to a version with encrypted reasons is finished.
+    private let sealerOfReasons: Sealer?
     private var mode: Ruling.Mode
     /// For an import, the mode of each payment.
     var ownModes: [Ruling.Mode]?
@@ -36,7 +39,11 @@ struct Scoring: Decisions {
     /// The decisions so far, in the order of the entry's payments.
     private(set) var judged: [Judge.Judged] = []
 
-    init(_ proposed: [ProposedRecord], by judge: Judge, at time: Int64, mode: Ruling.Mode) {
+    init(
+        _ proposed: [ProposedRecord], by judge: Judge, at time: Int64, mode: Ruling.Mode, in state: ControlState,
+        _ sealer: Sealer
+    ) {
+        sealerOfReasons = state.clusterVersion.encryptsAllValues ? sealer : nil
         self.judge = judge
         self.proposed = proposed
         self.time = time
@@ -84,8 +91,10 @@ struct Scoring: Decisions {
     }
 
     private func record(at position: Int) -> LedgerRecord {
-        LedgerRecord(
+        var record = LedgerRecord(
             proposed[position], judged[position].decision, token: tokens[position], scores: judged[position].scores)
+        if let sealerOfReasons { record.sealReasons(of: judged[position].assessment, sealerOfReasons) }
+        return record
     }
 
     /// Judges the staged payments if the profiles or counters of this event depend on their decisions.

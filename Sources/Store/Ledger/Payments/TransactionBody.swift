@@ -30,6 +30,7 @@ public enum TransactionBody {
         static let country = 8
         static let amount = 10
         static let time = 18
+        static let merchantKey = 34..<42
     }
 
     private static let basicFormat: UInt8 = 1
@@ -88,6 +89,23 @@ public enum TransactionBody {
         return try plain.withUnsafeBytes { try decode($0) }
     }
 
+    /// Changes a sealed body. Every node gets the same bytes. Nil if `change` changes nothing.
+    ///
+    /// The merchant's key stays, because profiles and counters have counted the payment under it.
+    package static func rewritten(
+        _ sealed: [UInt8], of id: TransactionID, _ sealer: Sealer, _ change: (inout Transaction) -> Void
+    ) throws -> [UInt8]? {
+        let associatedData = id.withBigEndianBytes(Array.init)
+        let plain = try sealer.open(sealed, associatedData: associatedData)
+        let before = try plain.withUnsafeBytes { try decode($0) }
+        var after = before
+        change(&after)
+        guard after != before else { return nil }
+        var body = encode(after, sealer.blindIndex)
+        body[Offset.merchantKey] = plain[Offset.merchantKey]
+        return try sealer.seal(body, associatedData: associatedData, derivedFrom: sealed)
+    }
+
     /// Decodes the part of a body that rules, profiles and counters need.
     ///
     /// - Parameters:
@@ -132,6 +150,8 @@ public enum TransactionBody {
         package let hasMerchantID: Bool
         package let merchant: UnsafeRawBufferPointer
         package let address: UnsafeRawBufferPointer?
+        /// The valid bytes of `OwnFields`.
+        package let fields: UnsafeRawBufferPointer
         /// Whether the names and ids are certainly in their normal form. A stored body of format 1 may have texts that
         /// are not normalised.
         package let isInNormalForm: Bool
@@ -141,12 +161,14 @@ public enum TransactionBody {
         var reader = ByteReader(bytes)
         var front = try readFront(&reader)
         let ranges = try readStrings(&reader, &front)
+        let fields = UnsafeRawBufferPointer(rebasing: bytes[reader.offset...])
+        try OwnFields.skip(&reader)
         func isNormal(_ part: PaymentTexts.Part) -> Bool {
             NormalForm.holds(for: bytes[part, ranges].assumingMemoryBound(to: UInt8.self))
         }
         return Links(
             event: front.event, hasMerchantID: front.flags & hasMerchantID != 0, merchant: bytes[.merchant, ranges],
-            address: front.flags & hasIP == 0 ? nil : bytes[.ip, ranges],
+            address: front.flags & hasIP == 0 ? nil : bytes[.ip, ranges], fields: fields,
             isInNormalForm: bytes[Offset.format] > basicFormat
                 || (isNormal(.user) && isNormal(.merchant) && isNormal(.merchantID) && isNormal(.device)))
     }

@@ -131,7 +131,7 @@ extension DeadLetter {
     }
 
     /// All quoted texts in the bytes, and the fields and words between them.
-    fileprivate static func texts(in value: [UInt8]) -> [String] {
+    static func texts(in value: [UInt8]) -> [String] {
         let quote = UInt8(ascii: "\"")
         let backslash = UInt8(ascii: "\\")
         var texts: [String] = []

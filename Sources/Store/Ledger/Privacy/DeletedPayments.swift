@@ -1,8 +1,11 @@
 import Detection
 package import Security
 
-/// Says which payments an erasure or retention has deleted, or would have. A topic brings a payment again with every
-/// change of its row, with a mirror's copy and after a reset, and that must not store it again.
+/// Says which payments retention or one of the newest erasures has deleted, or would have.
+///
+/// A topic brings a payment again with every change of its row, with a mirror's copy and after a reset. Its readers leave
+/// out expired payments and the dead letters of erased customers, and deliveries leave out all deleted payments. The leader
+/// keeps erased payments from being stored again: see `LedgerState.wasErased`.
 public struct DeletedPayments: Sendable {
     /// When each customer was last erased, by the user key.
     private var erasureTimes: [UInt64: Int64] = [:]
@@ -29,7 +32,11 @@ public struct DeletedPayments: Sendable {
         if isErased(userKey, since: time) || references.contains(where: { isErased($0.guestKey, since: time) }) {
             return true
         }
-        return time < cutoffMicroseconds && !heldUsers.contains(userKey)
+        return hasExpired(paymentOf: userKey, at: time)
+    }
+
+    public func hasExpired(paymentOf userKey: UInt64, at time: Int64) -> Bool {
+        time < cutoffMicroseconds && !heldUsers.contains(userKey)
     }
 
     /// Whether an erasure would have deleted the letter, had it been made when its record was written.

@@ -3,12 +3,13 @@ public import Detection
 
 /// A change of the `PrivacyState`, and of the stored payments with it. Users are the keyed hashes of an id's spellings.
 ///
-/// A customer's data is in too many places for one step, so an erasure has several:
+/// A customer's data is in too many places for one step (see `DataInventory`), so an erasure has several:
 ///
-/// 1. The entry `erase` removes the customer's profile, holds, pending requests and texts in lists. `LedgerStore`
-///    deletes the rows when it applies that entry.
+/// 1. After `CellErasure`s for a busy customer, the entry `erase` removes the customer's profile, holds, pending requests and texts in lists, and leaves
+///    tombstones. `LedgerStore` deletes the rows when it applies that entry.
 /// 2. `UnreadErasures` drops the customer's records that still wait in a stream.
 /// 3. `RecordSweep`s remove the customer's traces from other records, such as those of devices, and from the index.
+///    `PayeeErasure`s remove the customer from others' transfers.
 /// 4. Each node then removes the log entries and checkpoints that still have the data: see `Purges`.
 ///
 /// The erasure is also written to the backup, so that a restore repeats it. `erasuresBackedUp` reports that.
@@ -49,7 +50,8 @@ extension PrivacyChange: Change {
     public var rowCount: Int {
         switch self {
         case .expire(let expiry): if case .rows(_, _, let count) = expiry.scope { Int(count) } else { 1 }
-        case .erase(_, _, let payments, _): Int(clamping: payments)
+        // Holding up batches would not make its one database transaction end sooner.
+        case .erase: 1
         default: 0
         }
     }
@@ -66,7 +68,8 @@ extension PrivacyChange: Change {
     public var byteCount: Int {
         switch self {
         case .expire(let expiry): Estimate.header + MemoryLayout<UInt64>.size * expiry.heldUsers.count
-        case .erase(_, _, _, let unread?): Estimate.header + Estimate.streamEnd * unread.count
+        case .erase(_, let keys, _, let unread?):
+            Estimate.header + MemoryLayout<UInt64>.size * keys.count + Estimate.streamEnd * unread.count
         default: Estimate.otherChange
         }
     }
@@ -136,8 +139,11 @@ extension PrivacyChange: Change {
         return .changed
     }
 
-    public func apply(to profiles: inout Profiles) {
-        if case .erase(_, let keys, _, _) = self { profiles.removeUsers(keys) }
+    public func apply(to profiles: inout Profiles, after state: ControlState) {
+        guard case .erase = self, let erasure = state.privacy.erasures.last else { return }
+        profiles.removeUsers(erasure.profileKeys)
+        guard state.clusterVersion.keepsTombstones else { return }
+        profiles.records.insertTombstones(of: [erasure], deletions: state.privacy.deletions)
     }
 
     /// The other numbers belong to `KeyChange` and `PurgeChange`.
@@ -178,13 +184,9 @@ extension PrivacyChange: Change {
 }
 
 extension ByteReader {
-    /// A user has a key for each spelling of the id. An erasure also has those of the id in lists of texts, and those
-    /// of a guest's references.
-    private static let maximumUserKeys = 16
-
     /// Reads at least one key, because a search without any would select every user.
     mutating func readUserKeys() throws(MalformedBytes) -> [UInt64] {
-        let keys = try readArray(of: UInt64.self, atMost: Self.maximumUserKeys)
+        let keys = try readArray(of: UInt64.self, atMost: Erasure.maximumKeys)
         guard !keys.isEmpty else { throw MalformedBytes(offset: offset, reason: "a user without a key") }
         return keys
     }

@@ -12,7 +12,7 @@ public struct PrivacyState: Sendable, Equatable {
     public internal(set) var erasures: [Erasure] = []
     /// The backup has the erasures up to this number.
     public internal(set) var erasuresBackedUp: UInt64 = 0
-    /// The number of entries that have deleted payments.
+    /// The number of entries that have deleted payments, or have written their bodies again.
     public internal(set) var deletions: UInt64 = 0
     var unread = UnreadErasures()
     /// The number of the newest erasures whose customers a `RecordSweep` has yet to remove.
@@ -28,10 +28,12 @@ public struct PrivacyState: Sendable, Equatable {
     public var heldUsers: [UInt64] { holds.flatMap(\.userKeys) }
 
     public func hold(of userKeys: [UInt64]) -> LegalHold? {
-        holds.first { $0.userKeys.contains(where: userKeys.contains) }
+        let userKeys = Set(userKeys)
+        return holds.first { $0.userKeys.contains(where: userKeys.contains) }
     }
 
     mutating func removeHolds(of keys: [UInt64]) {
+        let keys = Set(keys)
         holds.removeAll { $0.userKeys.contains(where: keys.contains) }
     }
 
@@ -61,6 +63,8 @@ public struct Erasure: Sendable, Equatable {
     public let number: UInt64
     /// A random number, by which the leader recognises a request that reaches it again.
     public let request: UInt64
+    /// All that is erased, in this order: the customer's id, the id as a payee if it is one, its other spellings, the
+    /// guests with their references, and the values and reasons in lists.
     public let userKeys: [UInt64]
     /// The number of the customer's payments, counted right before the erasure.
     public let payments: UInt64
@@ -68,6 +72,18 @@ public struct Erasure: Sendable, Equatable {
     public let purge: UInt64
     public let author: String
     public let timeMicroseconds: Int64
+
+    public static let maximumKeys = 16_384
+    /// Only so many of the first keys may have a profile. Before version 0.6 an erasure has no more keys at all.
+    public static let profileKeyCount = 16
+
+    public var profileKeys: [UInt64] { Array(userKeys.prefix(Self.profileKeyCount)) }
+    /// If the customer has received transfers, this is their merchant's key.
+    public var possiblePayeeKey: UInt64? { userKeys.dropFirst().first }
+
+    /// Stands for all guests with a card, an e-mail address or a delivery address. It is not the value's key in lists,
+    /// because to erase the value from a list is not to erase everybody who has used it.
+    public static func key(ofGuestsWith searchKey: UInt64) -> UInt64 { ~searchKey }
 }
 
 // MARK: - Bytes

@@ -63,7 +63,7 @@ public struct RecordSweep: Change {
             erasedUsers: erasedUsers, cutoff: days.map { timeMicroseconds - $0 * Limits.dayMicroseconds } ?? .min)
     }
 
-    public func apply(to profiles: inout Profiles) {
+    public func apply(to profiles: inout Profiles, after state: ControlState) {
         let expiry = expiry(in: profiles)
         profiles.records.prefetch(trimmed + deleted)
         for key in trimmed {
@@ -73,17 +73,33 @@ public struct RecordSweep: Change {
                 profiles.records[entry: key] = nil
             }
         }
+        let erased = erasedKeysOfIndex
         for key in deleted {
-            if key.kind.isOfIndex { removeEntry(key, from: &profiles.records) } else { profiles.expire(key, expiry) }
+            if key.kind.isOfIndex {
+                removeEntry(key, from: &profiles.records, erased: erased, state.clusterVersion)
+            } else {
+                profiles.expire(key, expiry)
+            }
         }
     }
 
-    /// The id of an erased payment stays for a day without its customer, so that a late retry does not store it again.
-    private func removeEntry(_ key: RecordKey, from records: inout Records) {
+    /// The erased customers as entries of the index have them. A few other customers have the same short keys.
+    var erasedKeysOfIndex: Set<UInt64> { Set(erasedUsers + erasedUsers.map(IndexEntry.Payment.shortKey)) }
+
+    /// The id and the references of an erased payment stay without their content, so that it is not stored again. Before
+    /// version 0.6 only its id does, for a day.
+    private func removeEntry(
+        _ key: RecordKey, from records: inout Records, erased: Set<UInt64>, _ version: ClusterVersion
+    ) {
         guard var entry = records[entry: key], case .payment(let payment) = entry.lifetime,
             payment.deletions < deletions
         else { return }
-        let isErased = isOfErasedUser(payment)
+        let isErased = erased.contains(payment.userKey)
+        if isErased, version.keepsTombstones {
+            records[entry: key] = IndexEntry(content: 0, lifetime: .erased(at: timeMicroseconds))
+            if !payment.hasShortKey { records.recordErasure(of: key) }
+            return
+        }
         entry.lifetime = .since(timeMicroseconds)
         records[entry: key] = isErased && key.kind == .id ? entry : nil
         guard isErased else { return }
@@ -93,11 +109,6 @@ public struct RecordSweep: Change {
         } else if key.kind == .key {
             records.eraseReference(key)
         }
-    }
-
-    /// With a short key, also true for the few other customers who have the same.
-    private func isOfErasedUser(_ payment: IndexEntry.Payment) -> Bool {
-        erasedUsers.contains { payment.userKey == $0 || payment.userKey == IndexEntry.Payment.shortKey(ofUser: $0) }
     }
 
     public func encode(into writer: inout ByteWriter) {

@@ -43,7 +43,7 @@ public struct SweepSearch: Sendable {
     package func step(from first: RecordKey?, limit: Int, share: BackgroundShare = .unlimited) throws -> Step {
         var seen = 0
         var step = Step(found: emptySweep)
-        let erased = Set(emptySweep.erasedUsers + emptySweep.erasedUsers.map(IndexEntry.Payment.shortKey))
+        let erased = emptySweep.erasedKeysOfIndex
         let kinds: [RecordKey.Kind] =
             erased.isEmpty ? RecordKey.Kind.allCases : [.device, .ip, .network, .value, .id, .key]
         try shard.scan(from: first) { key, bytes in

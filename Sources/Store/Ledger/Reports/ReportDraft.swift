@@ -17,6 +17,8 @@ struct ReportDraft {
     private let sealer: Sealer
     /// The active key according to the state. The sealer learns of a new key only when its activation is committed.
     private let sealingKey: KeyID?
+    /// Whether an outcome's code goes into an `Amendment`. Until the upgrade is finished, the entry has it unencrypted.
+    private let sealsCodes: Bool
 
     init(_ known: KnownPayments, in state: LedgerState, at time: Int64, sealer: Sealer) {
         self.known = state.completing(known)
@@ -24,6 +26,7 @@ struct ReportDraft {
         self.sealer = sealer
         bodies = state.bodyReader(sealer, at: time)
         sealingKey = state.control.rotation?.key
+        sealsCodes = state.control.clusterVersion.encryptsAllValues
     }
 
     func knownKey(_ key: IdempotencyKey, in state: LedgerState) -> KnownKey? {
@@ -54,7 +57,7 @@ struct ReportDraft {
     ) throws(LedgerError) -> (result: ReportResult, new: OpenedOutcome?) {
         guard let payment = known.payments[report.id] else { return (.unknownTransaction, nil) }
         // Most reports are the first about their payment, and have no details. They need none of its texts.
-        if !report.hasDetails, payment.outcome == nil {
+        if !report.hasDetails, report.code == nil || !sealsCodes, payment.outcome == nil {
             let opened = try bodies.open(LedgerOutcome(report, about: payment), at: position)
             if opened.event.before.event.outcome == nil { return (.accepted, accept(opened, payment)) }
         }
@@ -89,7 +92,8 @@ struct ReportDraft {
         _ report: OutcomeReport, into payment: KnownPayment, _ state: LedgerState
     ) throws -> (result: ReportResult, new: LedgerOutcome?) {
         let id = report.id
-        let before = try TransactionBody.open(payment.body, of: id, sealer).with(payment.outcome)
+        let stored = try TransactionBody.open(payment.body, of: id, sealer)
+        let before = stored.with(payment.outcome)
         var after = before
         let result = after.add(report)
         guard result == .accepted else { return (result, nil) }
@@ -98,8 +102,10 @@ struct ReportDraft {
         if let key, let holder = knownKey(key, in: state)?.first, holder != id {
             return (.referenceTaken(by: holder), nil)
         }
-        var new = LedgerOutcome(OutcomeReport(id: id, outcome: report.outcome, code: after.outcomeCode), about: payment)
-        if after.providerReference != before.providerReference || after.fields != before.fields {
+        let plainCode = sealsCodes ? nil : after.outcomeCode
+        var new = LedgerOutcome(OutcomeReport(id: id, outcome: report.outcome, code: plainCode), about: payment)
+        let addsCode = sealsCodes && after.outcomeCode != stored.outcomeCode
+        if addsCode || after.providerReference != before.providerReference || after.fields != before.fields {
             new.amendment = Amendment(body: try seal(after, of: id), reference: key, fingerprint: payment.fingerprint)
         }
         return (.accepted, new)

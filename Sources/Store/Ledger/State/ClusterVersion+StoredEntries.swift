@@ -22,4 +22,9 @@ extension ClusterVersion {
     var separatesAnswersToOutcomes: Bool { self >= .v0_4 }
     /// Whether the first entry for a list that the rules declare creates that list.
     var createsDeclaredLists: Bool { self >= .v0_5 }
+    /// Whether an erasure leaves tombstones in the index.
+    var keepsTombstones: Bool { self >= .v0_6 }
+    /// Whether new entries have the texts of reasons, the codes of outcomes and the details of dead letters only encrypted,
+    /// and no card data.
+    package var encryptsAllValues: Bool { self >= .v0_6 }
 }

@@ -245,6 +245,7 @@ extension LedgerGroup {
         for record in records {
             count +=
                 LedgerRecord.minimumByteCount + ByteEstimate.recordExtras + record.body.count + record.reasons.count
+                + (record.sealedReasons?.count ?? 0)
         }
         for report in reports { count += report.byteCountEstimate }
         return count
@@ -310,13 +311,19 @@ extension LedgerGroup {
 
 extension LedgerRecord {
     fileprivate static let minimumByteCount = 50
+    /// Replaces the byte of the decision if the whole ruling and the sealed reasons follow.
+    private static let rulingMark: UInt8 = 128
 
     fileprivate func encode(into writer: inout ByteWriter, _ form: RecordForm) {
         writer.write(id.rawValue)
         writer.write(fingerprint)
         writer.write(userKey)
         writer.write(occurredAtMicroseconds)
-        writer.write(decision.rawValue)
+        if let sealedReasons {
+            writer.put(Self.rulingMark, ruling, sealedReasons)
+        } else {
+            writer.write(decision.rawValue)
+        }
         writer.write(score)
         ReasonsCodec.write(reasons, into: &writer)
         writer.write(body: body, references)
@@ -329,10 +336,18 @@ extension LedgerRecord {
         fingerprint = try reader.read()
         userKey = try reader.read()
         occurredAtMicroseconds = try reader.read()
-        let scored = try ScoredDecision(from: &reader)
-        ruling = scored.ruling
-        score = scored.score
-        reasons = scored.reasons
+        if reader.peek() == Self.rulingMark {
+            _ = try reader.read(UInt8.self)
+            ruling = try reader.next()
+            sealedReasons = try [UInt8](from: &reader)
+            score = try reader.readScore()
+            reasons = try ReasonsCodec.read(&reader)
+        } else {
+            let scored = try ScoredDecision(from: &reader)
+            ruling = scored.ruling
+            score = scored.score
+            reasons = scored.reasons
+        }
         (body, references) = try reader.readBody()
         token = form.isObserved ? try reader.take(MemoryLayout<Token>.size).loadUnaligned(as: Token.self) : nil
         // The bytes of a token are within -127...127.

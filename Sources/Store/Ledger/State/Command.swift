@@ -10,8 +10,11 @@ public struct LedgerRecord: Sendable, Equatable {
     public var decision: Decision { ruling.decision }
     /// 0...1.
     public let score: Float
-    /// A JSON array of reasons, in UTF-8.
-    public let reasons: [UInt8]
+    /// A JSON array of reasons, in UTF-8. It has no texts if they are sealed: see `StoredReasons`.
+    public internal(set) var reasons: [UInt8]
+    /// The whole reasons, sealed. Empty if they need no sealing, but the ruling has notes. Nil if the ruling is only a
+    /// decision and the reasons are fixed remarks, and in entries from before version 0.6.
+    public internal(set) var sealedReasons: [UInt8]?
     /// Sealed, as in `ProposedRecord`.
     public let body: [UInt8]
     public let references: ReferenceKeys

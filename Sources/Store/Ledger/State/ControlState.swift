@@ -12,7 +12,7 @@ public struct ControlState: Sendable, Equatable {
         RegistryChange.self, AccessChange.self, KeyChange.self, PrivacyChange.self, PurgeChange.self, StreamChange.self,
         ChangeList<DeliveryChange>.self, ChangeList<BackupNote>.self, TrainingNote.self, VersionChange.self,
         CounterFill.self, BlockSetting.self, RecordSweep.self, RecallStep.self, ShardVote.self, ImportDeletion.self,
-        RebuildStep.self, JobBookmark.self,
+        RebuildStep.self, JobBookmark.self, PayeeErasure.self, CellErasure.self, RowUpgrade.self,
     ]
 
     /// The version whose formats and computations all nodes use.
@@ -23,6 +23,8 @@ public struct ControlState: Sendable, Equatable {
     var remembered: RememberedProfiles?
     /// The undo of imports that is under way, if there is one.
     public internal(set) var importUndo: ImportUndo?
+    /// Where the `RowUpgrade` goes on; nil if all rows have the present form.
+    public internal(set) var rowUpgrade: ResealStep.Position?
     public internal(set) var bookmarks = JobBookmarks()
     /// The number of payments that were accepted since the log began.
     public internal(set) var transactionCount: UInt64 = 0
@@ -88,7 +90,7 @@ public struct ControlState: Sendable, Equatable {
             Part({ $0.streams.encodeWaiting(into: &$1) }) { try $0.streams.decodeWaiting(from: &$1) },
             Part(\.importUndo), Part(\.remembered), Part(\.privacy.expiredBeforeMicroseconds),
             Part(\.bookmarks, since: .v0_5),
-            Part(\.registry.inheritedCounters, since: .v0_6),
+            Part(\.registry.inheritedCounters, since: .v0_6), Part(\.rowUpgrade, since: .v0_6),
             Part(
                 since: .v0_6, encode: { $0.registry.encodeRateHistory(into: &$1) },
                 decode: { try $0.registry.decodeRateHistory(from: &$1) }),

@@ -19,6 +19,7 @@ extension LedgerState {
         isBeingConverted = false
         self.profiles = profiles
         records.clock = timeMicroseconds
+        records.insertTombstones(ofEarlierErasuresIn: control.privacy)
         control.budgets = budgets
         // A restore from an earlier full backup would convert again, without the payments that were deleted since.
         control.backups.apply(.wanted(index: applied.rawValue), timeMicroseconds: timeMicroseconds)

@@ -50,16 +50,13 @@ public enum AlertOrder: String, Sendable, CaseIterable {
     /// The highest score × amount first. Of equal ones the oldest.
     case expectedLoss = "expected_loss"
 
-    /// The expected loss of a row of `alert_search`, in euro cents.
-    fileprivate static let loss = "least(score * euros * 100, 9e18)::int8"
-
-    /// Of the table with this prefix.
-    fileprivate func columns(_ table: String = "") -> String {
+    /// The columns to sort by, of the table with this prefix. For losses, those that order equal ones.
+    func columns(_ table: String = "") -> String {
         switch self {
         case .newest: "\(table)created_at DESC, \(table)log_index DESC, \(table)position DESC"
         case .oldest: "\(table)created_at, \(table)log_index, \(table)position"
         case .score: "(-\(table)score), \(table)log_index, \(table)position"
-        case .expectedLoss: "loss DESC, \(table)log_index, \(table)position"
+        case .expectedLoss: "\(table)log_index, \(table)position"
         }
     }
 }
@@ -248,14 +245,20 @@ extension LedgerStore {
         let (conditions, isOrdered) = filter.query(links.blindIndex)
         var query = conditions
         if let cursor { try query.add(cursor, filter.order) }
+        if filter.minimumAmount != nil || filter.order == .expectedLoss {
+            let search = AlertsByAmount(filter: filter, cursor: cursor, blindIndex: links.blindIndex)
+            return try await read(atLeast: atLeast, deadline: deadline) { [query] connection in
+                let page = try connection.page(of: search, passing: query, limit: limit)
+                return (page, page.applied)
+            }
+        }
         let all = "\(filter.isSearch ? "alert_search" : "alerts") \(query.condition)"
         let rows = query.limit(limit + 1)
-        let isByLoss = filter.order == .expectedLoss
         func statement(_ source: String) -> String {
             """
-            SELECT l.applied_index, \(Self.transactionColumns), \(Self.alertColumns), p.loss FROM ledger l
+            SELECT l.applied_index, \(Self.transactionColumns), \(Self.alertColumns) FROM ledger l
             \(filter.isSearch ? SearchableAlert.ready : "") LEFT JOIN LATERAL (
-                SELECT id, \(isByLoss ? AlertOrder.loss : "0") AS loss FROM \(source)
+                SELECT id FROM \(source)
                 ORDER BY \(filter.order.columns()) \(rows)
             ) p ON true LEFT JOIN alerts a ON a.id = p.id \(Self.withTransaction)
             ORDER BY \(filter.order.columns("a."))
@@ -272,17 +275,8 @@ extension LedgerStore {
             }
             var result = try run(quick ?? whole)
             if quick != nil, result.rowCount <= limit { result = try run(whole) }
-            let alerts = try StoredAlert.all(result, limit: limit)
-            // It follows the alert's columns, as a review does.
-            let loss = isByLoss && !alerts.isEmpty ? try result.int8(alerts.count - 1, StoredReview.firstColumn) : nil
-            let next = alerts.last.flatMap { last in
-                result.rowCount > limit
-                    ? AlertCursor(
-                        createdAtMicroseconds: last.createdAtMicroseconds, position: last.position,
-                        score: filter.order == .score ? last.transaction.score : nil, loss: loss) : nil
-            }
-            let applied = try result.index(0, 0)
-            return (StoredAlertPage(alerts: alerts, next: next, applied: applied), applied)
+            let page = try StoredAlertPage(result, limit: limit, filter.order)
+            return (page, page.applied)
         }
     }
 
@@ -414,6 +408,39 @@ extension LedgerStore {
     }
 }
 
+extension PostgresConnection {
+    fileprivate func page(of search: AlertsByAmount, passing query: FilteredQuery, limit: Int) throws -> StoredAlertPage
+    {
+        try beginReading("transactions")
+        _ = try self.search("SELECT l.applied_index FROM ledger l \(SearchableAlert.ready)", [])
+        let found = try search.first(limit + 1, passing: query, self)
+        let result = try self.query(
+            """
+            SELECT l.applied_index, \(LedgerStore.transactionColumns), \(LedgerStore.alertColumns) FROM ledger l
+            LEFT JOIN unnest($1::uuid[]) WITH ORDINALITY AS p (id, number) ON true
+            LEFT JOIN LATERAL (SELECT * FROM alerts WHERE id = p.id LIMIT 1) a ON true \(LedgerStore.withTransaction)
+            ORDER BY p.number
+            """, [.uuidArray(found.map(\.id.rawValue))])
+        try rollBack()
+        let order = search.filter.order
+        let loss = order == .expectedLoss ? found.prefix(limit).last?.loss : nil
+        return try StoredAlertPage(result, limit: limit, order, lastLoss: loss)
+    }
+}
+
+extension StoredAlertPage {
+    /// - Parameter result: has one alert more than `limit` if there is a next page.
+    fileprivate init(_ result: PostgresResult, limit: Int, _ order: AlertOrder, lastLoss: Int64? = nil) throws {
+        alerts = try StoredAlert.all(result, limit: limit)
+        applied = try result.index(0, 0)
+        next = (result.rowCount > limit ? alerts.last : nil).map { last in
+            AlertCursor(
+                createdAtMicroseconds: last.createdAtMicroseconds, position: last.position,
+                score: order == .score ? last.transaction.score : nil, loss: lastLoss)
+        }
+    }
+}
+
 extension AlertFilter {
     /// A table of the next ten pages in the order of scores, unfiltered but for the state. Nil if no index has that order,
     /// or another one finds the alerts at once.
@@ -430,7 +457,7 @@ extension AlertFilter {
             """
     }
 
-    /// The conditions. `isOrdered`: an index gives the alerts in their order, so a page need not look at all of them.
+    /// The conditions, except for the amount. `isOrdered`: an index gives the alerts in their order, so a page need not look at all of them.
     fileprivate func query(_ blindIndex: BlindIndex) -> (query: FilteredQuery, isOrdered: Bool) {
         var query = FilteredQuery()
         if let state { query.conditions.append("state = '\(state.name)'") }
@@ -450,11 +477,6 @@ extension AlertFilter {
         if let merchantID { query.add("merchant_id_key =", .bits(blindIndex.merchant(id: merchantID.inNormalForm))) }
         if let merchant { query.add("merchant_key =", .bits(blindIndex.merchant(name: merchant.inNormalForm))) }
         if let currency { query.conditions.append("currency = '\(currency.code)'") }
-        if let minimumAmount {
-            let units = minimumAmount.minorUnits
-            query.conditions.append(
-                currency == nil ? "euros >= '\(Double(units) / 100)'::float8" : "amount >= \(units)")
-        }
         return (query, order != .score || isByScore && query.conditions.count == indexed)
     }
 }
@@ -473,8 +495,8 @@ extension FilteredQuery {
             let places = [place(.text("\(-score)")) + "::real", place(index), place(ordinal)].joined(separator: ", ")
             conditions.append("((-score), log_index, position) > (\(places))")
         case .expectedLoss:
-            guard let loss = cursor.loss else { throw .invalidCursor(reason: "it is of a list in another order") }
-            add("(-\(AlertOrder.loss), log_index, position) >", .int8(-loss), index, ordinal)
+            // `AlertsByAmount` compares the losses.
+            guard cursor.loss != nil else { throw .invalidCursor(reason: "it is of a list in another order") }
         }
     }
 }

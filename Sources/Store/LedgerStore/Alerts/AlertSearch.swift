@@ -1,13 +1,13 @@
 import Detection
-import FoundationEssentials
-public import Ledger
+import Ledger
 import Postgres
 import Raft
+import Security
 
 /// A row of `alert_search`: an alert with everything that a list selects it by.
 ///
 /// So a list reads one table, however its conditions combine. The applier alone changes rows; the background step adds
-/// those of old alerts.
+/// those of old alerts. From version 0.6 on, `amount` is masked (see `AmountMask`), and `euros` is NaN to say so.
 struct SearchableAlert {
     let id: TransactionID
     let index: LogIndex
@@ -23,8 +23,6 @@ struct SearchableAlert {
     private let event: PaymentEvent
     private let rules: [String]
 
-    private struct Reason: Decodable { let code: String }
-
     init(
         _ record: LedgerRecord, in entry: ApplyBatch.Entry, _ position: Int32, _ keys: LinkKeys, _ event: PaymentEvent
     ) {
@@ -39,7 +37,7 @@ struct SearchableAlert {
         assignee = nil
         self.keys = keys
         self.event = event
-        rules = Self.rules(in: record.reasons)
+        rules = StoredReasons.codes(in: record.reasons)
     }
 
     /// Of the alert `a` and its transaction `t`.
@@ -58,16 +56,10 @@ struct SearchableAlert {
         score = try result.float4(row, 6)
         state = try result.alertState(row, 7)
         assignee = try result.optional(row, 8, result.text)
-        rules = Self.rules(in: try result.jsonb(row, 9))
+        rules = StoredReasons.codes(in: try result.jsonb(row, 9))
         let payment = try reader.payment(id, try result.bytea(row, 10))
         keys = payment.keys
         event = payment.event
-    }
-
-    /// The codes, each once and in the same order for equal ones.
-    fileprivate static func rules(in reasons: [UInt8]) -> [String] {
-        let reasons = try? JSONDecoder().decode([Reason].self, from: Data(reasons))
-        return Set(reasons?.map(\.code) ?? []).sorted()
     }
 
     fileprivate static let columns = """
@@ -75,7 +67,8 @@ struct SearchableAlert {
         merchant_id_key, currency, amount, euros, rules, rules_key
         """
 
-    fileprivate func encode(into encoder: inout BinaryCopyEncoder) {
+    /// - Parameter blindIndex: masks the amount. Nil until the upgrade is finished.
+    fileprivate func encode(into encoder: inout BinaryCopyEncoder, maskedBy blindIndex: BlindIndex?) {
         encoder.beginRow(fields: 16)
         encoder.appendUUID(id.rawValue)
         encoder.append(bits: index.rawValue)
@@ -89,8 +82,9 @@ struct SearchableAlert {
         encoder.append(bits: keys[2])
         if keys[1] == 0 { encoder.appendNull() } else { encoder.append(bits: keys[1]) }
         encoder.append(event.currency.description)
-        encoder.append(event.amountMinor)
-        encoder.append(event.amountEuros)
+        let mask = blindIndex.map { AmountMask(alert: id, at: index, $0) }
+        encoder.append(mask?.applied(to: event.amountMinor) ?? event.amountMinor)
+        encoder.append(mask == nil ? event.amountEuros : .nan)
         encoder.append(rules)
         encoder.append(bits: RuleNames.fingerprint(rules.joined(separator: " ").utf8))
     }
@@ -108,12 +102,13 @@ struct SearchableAlert {
 }
 
 extension PostgresConnection {
-    func insert(_ alerts: [SearchableAlert]) throws(PostgresError) {
+    func insert(_ alerts: [SearchableAlert], schema: Int, _ blindIndex: BlindIndex) throws(PostgresError) {
         guard !alerts.isEmpty else { return }
+        let isMasked = schema >= LedgerSchema.encryptedValuesVersion
         var rest = alerts[...]
         try copyIn("COPY alert_search (\(SearchableAlert.columns)) FROM STDIN (FORMAT binary)") { encoder in
             guard let alert = rest.popFirst() else { return false }
-            alert.encode(into: &encoder)
+            alert.encode(into: &encoder, maskedBy: isMasked ? blindIndex : nil)
             return true
         }
     }
@@ -149,8 +144,4 @@ extension PostgresConnection {
         throw LedgerStoreError.alertSearchIncomplete(
             BackgroundProgress(step: BackgroundStep.alertSearch.name, done: done, total: total))
     }
-}
-
-extension ScoredDecision {
-    public var reasonCodes: [String] { SearchableAlert.rules(in: reasons) }
 }

@@ -30,7 +30,7 @@ extension ApplyBatch {
         }
         guard way == .staging else { return }
         // A payment that was left out, because its id was there already, is no alert.
-        let columns = LedgerTable.alerts.columnList
+        let columns = LedgerTable.alerts.firstColumns
         try connection.execute(
             """
             INSERT INTO alerts (\(columns)) SELECT \(columns) FROM alert_staging s WHERE EXISTS (

@@ -20,7 +20,7 @@ extension ApplyBatch {
         }
     }
 
-    /// Deletes or reseals stored rows. Returns the number of deleted payments.
+    /// Deletes stored rows, or writes them again. Returns the number of deleted payments.
     func rewrite(
         _ change: any Change, _ links: inout LinkReader, _ connection: PostgresConnection,
         _ readers: LongReaders
@@ -33,6 +33,10 @@ extension ApplyBatch {
             SET LOCAL max_parallel_workers_per_gather = 0
             """)
         if case .reseal(let step)? = change as? KeyChange { try connection.reseal(step, links.sealer) }
+        if let erasure = change as? PayeeErasure { try connection.erasePayees(erasure, links.sealer) }
+        if let step = change as? RowUpgrade {
+            try RowUpgrader(step: step, connection: connection, sealer: links.sealer).run()
+        }
         if let removal = change as? DeadLetterRemoval { try connection.deleteDeadLetters(at: removal.positions) }
         if let deletion = change as? ImportDeletion { return try connection.delete(deletion) }
         switch change as? PrivacyChange {

@@ -164,7 +164,8 @@ extension ApplyBatch {
         _ figures: inout FigureSums,
         _ connection: PostgresConnection, _ readers: LongReaders
     ) throws(PostgresError) -> AppliedPosition {
-        let hasSearch = position.schema >= LedgerSchema.linksVersion
+        let schema = position.schema
+        let hasSearch = schema >= LedgerSchema.linksVersion
         if let time = entries.first(where: { $0.command != nil })?.time, Self.beginsHour(time, after: previousTime) {
             let expired = time - IdempotencyKey.lifetimeMicroseconds
             try connection.query("DELETE FROM idempotency_keys WHERE accepted_at < $1", [.timestamp(expired)])
@@ -172,10 +173,10 @@ extension ApplyBatch {
         var inserted = 0
         if transactions > 0 {
             switch way {
-            case .copy: inserted = try copyTransactions(defaultReasons: defaultReasons, connection)
-            case .staging: inserted = try insertThroughStaging(connection)
+            case .copy: inserted = try copyTransactions(schema: schema, defaultReasons: defaultReasons, connection)
+            case .staging: inserted = try insertThroughStaging(schema: schema, connection)
             }
-            if hasSearch { try insertLinks(way, &links, &figures, connection) }
+            if hasSearch { try insertLinks(way, schema: schema, &links, &figures, connection) }
             try insertReferences(way, connection)
         }
         if transactions + outcomes > 0, position.schema >= LedgerSchema.piecesVersion {
@@ -186,6 +187,7 @@ extension ApplyBatch {
         if labels > 0 { try insertLabels(schema: position.schema, connection) }
         if transactions + labels > 0 { try insertImports(connection) }
         if outcomes > 0 { try insertOutcomes(connection) }
+        if outcomes > 0, schema >= LedgerSchema.encryptedValuesVersion { try linkLateDetails(&links, connection) }
         if auditBlocks > 0 { try insertAuditBlocks(connection) }
         if changes > 0 {
             // With a later schema the tables may be empty because payments were deleted.
@@ -219,7 +221,7 @@ extension ApplyBatch {
     ) throws(PostgresError) -> Int {
         var rest = entries[...]
         return try connection.copyIn(
-            "COPY \(name ?? table.rawValue) (\(table.columnList)) FROM STDIN (FORMAT binary)"
+            "COPY \(name ?? table.rawValue) (\(table.firstColumns)) FROM STDIN (FORMAT binary)"
         ) { encoder in
             guard let entry = rest.popFirst() else { return false }
             writeRows(entry, &encoder)
@@ -273,7 +275,7 @@ extension ApplyBatch {
     }
 
     private func copyTransactions(
-        defaultReasons: [UInt8]?, _ connection: PostgresConnection
+        schema: Int, defaultReasons: [UInt8]?, _ connection: PostgresConnection
     ) throws(PostgresError) -> Int {
         let groups = placedGroups
         var (usual, others): ([Row], [Row]) = ([], [])
@@ -285,22 +287,25 @@ extension ApplyBatch {
                 others.append(row)
             }
         }
-        return try copy(usual, of: groups, into: "transactions", withReasons: false, connection)
-            + copy(others, of: groups, into: "transactions", withReasons: true, connection)
+        return try copy(usual, of: groups, into: "transactions", schema: schema, withReasons: false, connection)
+            + copy(others, of: groups, into: "transactions", schema: schema, withReasons: true, connection)
     }
 
     private func copy(
-        _ rows: [Row], of groups: [PlacedGroup], into table: String, withReasons: Bool,
+        _ rows: [Row], of groups: [PlacedGroup], into table: String, schema: Int, withReasons: Bool,
         _ connection: PostgresConnection
     ) throws(PostgresError) -> Int {
         guard !rows.isEmpty else { return 0 }
-        let columns = withReasons ? LedgerTable.transactions.columnList : Self.columnsWithoutReasons
+        var names = LedgerTable.transactions.columnList(inSchema: schema).split(separator: ", ")
+        if !withReasons { names.removeAll { $0 == "reasons" } }
+        let columns = names.joined(separator: ", ")
+        let hasRulings = schema >= LedgerSchema.encryptedValuesVersion
         var rest = rows.makeIterator()
         return try connection.copyIn("COPY \(table) (\(columns)) FROM STDIN (FORMAT binary)") { encoder in
             guard let row = rest.next() else { return false }
             let group = groups[row.group]
             let record = group.records[row.place]
-            encoder.beginRow(fields: withReasons ? 19 : 18)
+            encoder.beginRow(fields: .init(names.count))
             encoder.appendUUID(record.id.rawValue)
             encoder.append(bits: group.index.rawValue)
             encoder.append(Int32(group.position + row.place))
@@ -315,20 +320,21 @@ extension ApplyBatch {
             encoder.append(bits: record.fingerprint)
             encoder.append(record.body)
             encoder.append(record.scores, group.models)
+            guard hasRulings else { return true }
+            encoder.append(Int16(record.ruling.rawValue))
+            encoder.append(record.sealedReasons?.isEmpty == false ? record.sealedReasons : nil)
             return true
         }
     }
 
-    private static let columnsWithoutReasons = LedgerTable.transactions.columnList.replacing(" reasons,", with: "")
-
-    private func insertThroughStaging(_ connection: PostgresConnection) throws(PostgresError) -> Int {
+    private func insertThroughStaging(schema: Int, _ connection: PostgresConnection) throws(PostgresError) -> Int {
         try connection.execute(
             "CREATE TEMPORARY TABLE apply_staging (LIKE transactions, ordinal bigserial) ON COMMIT DROP")
         let groups = placedGroups
-        _ = try copy(rows(of: groups), of: groups, into: "apply_staging", withReasons: true, connection)
+        _ = try copy(rows(of: groups), of: groups, into: "apply_staging", schema: schema, withReasons: true, connection)
         // Not prepared: the temporary table is another one each time.
         try connection.execute("ALTER TABLE apply_staging ADD PRIMARY KEY (ordinal)")
-        let columns = LedgerTable.transactions.columnList
+        let columns = LedgerTable.transactions.columnList(inSchema: schema)
         return try connection.query(
             """
             INSERT INTO transactions (\(columns)) SELECT \(columns) FROM apply_staging ORDER BY ordinal
@@ -386,12 +392,16 @@ extension ApplyBatch {
 }
 
 extension Command {
-    /// Nil unless it deletes or reseals stored rows.
+    /// Nil unless it deletes stored rows or writes them again.
     fileprivate var rewrite: (any Change)? {
         guard case .change(_, _, let change) = self else { return nil }
         switch (change as? PrivacyChange, change as? KeyChange) {
         case (.expire, _), (.erase, _), (_, .reseal): return change
-        default: return change is DeadLetterRemoval || change is ImportDeletion ? change : nil
+        default: break
+        }
+        switch change {
+        case is DeadLetterRemoval, is ImportDeletion, is PayeeErasure, is RowUpgrade: return change
+        default: return nil
         }
     }
 }

@@ -11,6 +11,10 @@ package enum BackgroundStep: Sendable {
     case alertSearch
     /// Puts the payments that were there before `payment_links` into it.
     case paymentLinks
+    /// Writes the blocks of `payment_links` again that have no `DetailFilter`.
+    case detailLinks
+    /// Masks the sums that were in `daily_figures` before `StoredFigures` did.
+    case figureMasks
     /// Builds an index, such as `index(name: "labels_source", on: "labels (source)")`. PostgreSQL does that in one go, as
     /// fast as it can with one process. Then it drops the index that the new one replaces.
     case index(name: String, on: String, replacing: String? = nil)
@@ -20,6 +24,8 @@ package enum BackgroundStep: Sendable {
         switch self {
         case .alertSearch: "alert_search"
         case .paymentLinks: "payment_links"
+        case .detailLinks: "detail_links"
+        case .figureMasks: "figure_masks"
         case .index(let name, _, _): name
         }
     }
@@ -215,11 +221,22 @@ private struct BackgroundSession {
                     try session.linkNextPayments(limit)
                 }
                 guard isFinished else { return }
+            case .detailLinks:
+                let isFinished = try inPieces(rest) { (session, limit) throws(PostgresError) in
+                    try session.linkNextDetails(limit)
+                }
+                guard isFinished else { return }
+                try finish(step)
+            case .figureMasks:
+                let figures = StoredFigures(connection: connection, blindIndex: links.blindIndex)
+                guard try inPieces(rest, { (_, limit) throws(PostgresError) in try figures.maskNext(limit) }) else {
+                    return
+                }
+                try finish(step)
             case .index(let name, let definition, let replaced):
                 try connection.buildIndex(name, on: definition)
                 if let replaced { try connection.execute("DROP INDEX CONCURRENTLY IF EXISTS \(replaced)") }
-                try connection.query(
-                    "UPDATE background_steps SET done = total, is_finished = true WHERE name = $1", [.text(name)])
+                try finish(step)
             }
             logger.notice("a migration is finished", metadata: ["step": "\(step.name)"])
         }
@@ -238,6 +255,36 @@ private struct BackgroundSession {
             }
             guard goesOn, rest(max(0, Int((end - .now) / .milliseconds(1)))) else { return }
         }
+    }
+
+    private func finish(_ step: BackgroundStep) throws(PostgresError) {
+        try connection.query(
+            "UPDATE background_steps SET done = total, is_finished = true WHERE name = $1", [.text(step.name)])
+    }
+
+    /// Writes the next blocks of links again that lack their payments' details. True: there are no more.
+    private mutating func linkNextDetails(_ limit: Int) throws(PostgresError) -> Bool {
+        // `reached_at` is the `last_at` before which no such block is left.
+        let step = try connection.query(
+            "SELECT coalesce(reached_at, 'epoch') FROM background_steps WHERE name = 'detail_links' FOR UPDATE")
+        guard step.rowCount > 0 else { throw PostgresError(.unexpectedResult, "the content was replaced meanwhile") }
+        var blocks = FilteredQuery()
+        blocks.add("last_at >=", .timestamp(try step.timestamp(0, 0)))
+        blocks.conditions.append("octet_length(filter) = \(LinkBlock.filterBytes)")
+        let next = try connection.query(
+            "SELECT last_at FROM payment_links \(blocks.condition) ORDER BY last_at LIMIT \(limit / LinkBlock.capacity)",
+            blocks.parameters)
+        guard next.rowCount > 0 else { return true }
+        let end = try next.timestamp(next.rowCount - 1, 0)
+        blocks.add("last_at <=", .timestamp(end))
+        let count = try LinkWriter.rewrite(blocks, limit: next.rowCount, &links, connection)
+        let row = try connection.query(
+            """
+            UPDATE background_steps SET done = least(total, done + $1), reached_at = $2 WHERE name = 'detail_links'
+            RETURNING done, total
+            """, [.int8(Int64(count * LinkBlock.capacity)), .timestamp(try next.timestamp(0, 0))])
+        try show(.detailLinks, row)
+        return false
     }
 
     /// Writes the next blocks of links again that have deleted payments. True: there are no more.
@@ -330,7 +377,7 @@ private struct BackgroundSession {
             // Later ones were written when they were applied.
             if alert.index <= through { alerts.append(alert) }
         }
-        try connection.insert(alerts)
+        try connection.insert(alerts, schema: LedgerSchema.foundVersion(connection), links.blindIndex)
         let isLast = rows.rowCount < limit
         let row = try connection.query(
             """
@@ -356,10 +403,10 @@ private struct BackgroundSession {
             id: try step.optional(0, 2, step.id) ?? TransactionID(rawValue: 0))
         let payments = try connection.query(
             """
-            SELECT id, log_index, position, occurred_at, decision, body FROM transactions
+            SELECT id, log_index, position, occurred_at, decision, \(LaterFacts.body()) FROM transactions t
             WHERE (occurred_at, id) < ($1, $2) ORDER BY occurred_at DESC, id DESC LIMIT $3
             """, [.timestamp(reached.occurredAtMicroseconds), .uuid(reached.id.rawValue), .int8(Int64(limit))])
-        var writer = LinkWriter()
+        var writer = LinkWriter(schema: try LedgerSchema.foundVersion(connection))
         var done: Int64 = 0
         for row in 0..<payments.rowCount {
             reached = TransactionCursor(
@@ -370,8 +417,7 @@ private struct BackgroundSession {
             done += 1
             writer.add(
                 reached.id, at: index, try payments.int4(row, 2),
-                try links.keys(reached.id, try payments.bytea(row, 5)), try payments.decision(row, 4),
-                occurredAtMicroseconds: reached.occurredAtMicroseconds)
+                try links.payment(reached.id, try payments.bytea(row, 5)), try payments.decision(row, 4))
         }
         try writer.write(connection)
         let isFinished = payments.rowCount < limit

@@ -39,7 +39,9 @@ struct CasePayment: Sendable {
     var rules: [Int] = []
 
     init(_ id: TransactionID, _ body: [UInt8], _ reader: inout LinkReader) throws(PostgresError) {
-        let (keys, event) = try reader.payment(id, body)
+        let linked = try reader.payment(id, body)
+        let keys = linked.keys
+        let event = linked.event
         let transaction = try reader.transaction(id, body)
         let blindIndex = reader.blindIndex
         self.id = id

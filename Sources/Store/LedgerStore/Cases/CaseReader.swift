@@ -184,7 +184,8 @@ struct CaseReader {
         let sample = stride(from: 0, to: places.count, by: 1 + (places.count - 1) / Self.alertsForReasons)
         var counts: [String: Int] = [:]
         for alert in try alerts(at: sample.map { places[$0] }) {
-            for code in alert.transaction.scored.reasonCodes where Ruling.Note(rawValue: code) == nil {
+            for code in try alert.transaction.scored(links.sealer).reasonCodes where Ruling.Note(rawValue: code) == nil
+            {
                 counts[code, default: 0] += 1
             }
         }

@@ -96,8 +96,7 @@ extension PostgresConnection {
         // One more than wanted shows whether there are more.
         let result = try query(
             """
-            SELECT l.applied_index, d.log_index, d.position, d.topic, d.partition, d.stream_offset, d.created_at,
-                d.reason, d.detail, d.transaction_id, d.content
+            SELECT l.applied_index, \(StoredDeadLetter.columns)
             FROM ledger l LEFT JOIN LATERAL (
                 SELECT * FROM dead_letters WHERE (log_index, position) > ($1, $2)
                 ORDER BY log_index, position LIMIT $3
@@ -113,7 +112,14 @@ extension PostgresConnection {
 }
 
 extension StoredDeadLetter {
-    fileprivate init(_ result: PostgresResult, _ row: Int) throws(PostgresError) {
+    /// The columns of the letter `d`.
+    static let columns = """
+        d.log_index, d.position, d.topic, d.partition, d.stream_offset, d.created_at, d.reason, d.detail, d.transaction_id,
+        d.content
+        """
+
+    /// Reads `columns`, from the second column of the result on.
+    init(_ result: PostgresResult, _ row: Int) throws(PostgresError) {
         position = EntryPosition(index: try result.index(row, 1), ordinal: UInt32(try result.int4(row, 2)))
         partition = StreamPartition(topic: try result.text(row, 3), number: try result.int4(row, 4))
         createdAtMicroseconds = try result.timestamp(row, 6)

@@ -5,9 +5,9 @@ public import Raft
 public import Security
 
 extension ResealStep.Table {
-    fileprivate var name: String {
+    var name: String {
         switch self {
-        case .payments: "transactions"
+        case .payments, .reasons: "transactions"
         case .reviews: "alert_reviews"
         case .deadLetters: "dead_letters"
         case .changes: "detection_changes"
@@ -18,6 +18,7 @@ extension ResealStep.Table {
     fileprivate var sealedColumn: String {
         switch self {
         case .payments, .amendments: "body"
+        case .reasons: "sealed_reasons"
         case .reviews: "note"
         case .deadLetters: "content"
         case .changes: "change"
@@ -25,9 +26,9 @@ extension ResealStep.Table {
     }
 
     /// The columns of `ResealStep.Position.row`.
-    fileprivate var key: String {
+    var key: String {
         switch self {
-        case .payments: "id"
+        case .payments, .reasons: "id"
         case .reviews, .deadLetters, .amendments: "log_index, position"
         case .changes: "log_index"
         }
@@ -36,7 +37,7 @@ extension ResealStep.Table {
     /// The columns that the associated data are made of.
     fileprivate var origin: String {
         switch self {
-        case .payments: "id"
+        case .payments, .reasons: "id"
         case .reviews: "number"
         case .amendments: "transaction_id"
         case .deadLetters: "topic, partition, stream_offset, transaction_id"
@@ -51,13 +52,16 @@ extension ResealStep.Table {
         self == .changes ? Self.hasEntries : "\(keyID) = ANY(\(query.place(.textArray(keys.map(\.description)))))"
     }
 
+    /// One change may have 100,000 entries, and a dead letter 64 KiB.
+    func rowsOfStep(atMost rows: Int) -> Int { self == .changes ? 1 : self == .deadLetters ? min(rows, 100) : rows }
+
     /// Selects the changes that put entries into a list, by their tags.
     static let hasEntries = "get_byte(substring(change FROM 1 FOR 1), 0) IN (2, 3, 13, 14)"
 
-    fileprivate func compare(_ comparison: String, _ row: UInt128, _ query: inout FilteredQuery) {
+    func compare(_ comparison: String, _ row: UInt128, _ query: inout FilteredQuery) {
         let index = PostgresParameter.int8(Int64(clamping: self == .changes ? row : row >> 32))
         switch self {
-        case .payments: query.add("id \(comparison)", .uuid(row))
+        case .payments, .reasons: query.add("id \(comparison)", .uuid(row))
         case .changes: query.add("log_index \(comparison)", index)
         case .reviews, .deadLetters, .amendments:
             query.add("(\(key)) \(comparison)", index, .int4(Int32(clamping: UInt32(truncatingIfNeeded: row))))
@@ -65,9 +69,9 @@ extension ResealStep.Table {
     }
 
     /// - Parameter result: has the columns of `key`.
-    fileprivate func row(_ result: PostgresResult, _ row: Int) throws(PostgresError) -> UInt128 {
+    func row(_ result: PostgresResult, _ row: Int) throws(PostgresError) -> UInt128 {
         switch self {
-        case .payments: try result.uuid(row, 0)
+        case .payments, .reasons: try result.uuid(row, 0)
         case .changes: UInt128(try result.bits(row, 0))
         case .reviews, .deadLetters, .amendments: try UInt128(result.bits(row, 0)) << 32 | UInt128(result.int4(row, 1))
         }
@@ -81,8 +85,7 @@ extension LedgerStore {
         deadline: ContinuousClock.Instant
     ) async throws -> ResealStep {
         let table = first.table
-        // One change may have 100,000 entries, and a dead letter 64 KiB.
-        let wanted = table == .changes ? 1 : table == .deadLetters ? min(rows, 100) : rows
+        let wanted = table.rowsOfStep(atMost: rows)
         return try await read(atLeast: atLeast, deadline: deadline) { connection in
             let applied = try connection.query("SELECT applied_index FROM ledger").index(0, 0)
             var query = FilteredQuery()
@@ -151,7 +154,7 @@ extension PostgresConnection {
         table.compare("<=", step.last, &range)
         let isDue = table.condition(sealedWith: step.earlierKeys, &range)
         // Rows of different partitions can have the same ctid.
-        let (column, type) = table == .payments ? ("id", "uuid") : ("ctid", "tid")
+        let (column, type) = table.name == "transactions" ? ("id", "uuid") : ("ctid", "tid")
         let rows = try query(
             """
             SELECT \(column)::text, \(table.sealedColumn), \(table.origin) FROM \(table.name)
@@ -163,6 +166,7 @@ extension PostgresConnection {
             places.append(try rows.text(row, 0))
             switch table {
             case .payments, .amendments: values.append(resealer.body(sealed, of: try rows.id(row, 2)))
+            case .reasons: values.append(resealer.reasons(sealed, of: try rows.id(row, 2)))
             case .reviews: values.append(resealer.reviewNote(sealed, of: try rows.uuid(row, 2)))
             case .changes: values.append(try RegistryChange(stored: sealed).resealed(by: resealer).encoded)
             case .deadLetters:
@@ -172,11 +176,7 @@ extension PostgresConnection {
                         of: StreamPartition(topic: try rows.text(row, 2), number: try rows.int4(row, 3))))
             }
         }
-        try query(
-            """
-            UPDATE \(table.name) t SET \(table.sealedColumn) = r.value
-            FROM unnest($1::text[], $2::bytea[]) AS r (place, value) WHERE t.\(column) = r.place::\(type)
-            """, [.textArray(places), .byteaArray(values)])
+        try update(table.sealedColumn, of: table.name, by: (column, type), at: places, to: values)
     }
 
     /// Gives each change that has put entries into a list, with the index of its entry.

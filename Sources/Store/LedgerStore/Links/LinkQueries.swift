@@ -14,6 +14,9 @@ extension PostgresConnection {
     ) throws -> (transactions: [StoredTransaction], applied: LogIndex) {
         var (filter, reader) = (filter, reader)
         let applied = try beginLinkSearch()
+        if search.detail != nil, let progress = try detailLinksLeft() {
+            throw LedgerStoreError.linksIncomplete(progress)
+        }
         let left = try linksLeft(from: filter.fromMicroseconds ?? .min)
         if let left { filter.fromMicroseconds = left.through + 1 }
 
@@ -29,9 +32,11 @@ extension PostgresConnection {
             if !ids.isEmpty {
                 let earlier = Set(found.map(\.id))
                 for transaction in try transactions(filter.only(ids), limit: ids.count, after: cursor).transactions {
-                    // A payment that was deleted and stored again may be in two blocks.
+                    // A payment that was deleted and stored again, or has late details, may be in two blocks.
                     guard !earlier.contains(transaction.id) else { continue }
-                    if search.matches(try reader.keys(transaction.id, transaction.body)) { found.append(transaction) }
+                    if search.matches(try reader.payment(transaction.id, transaction.body)) {
+                        found.append(transaction)
+                    }
                 }
                 found.sort { ($0.occurredAtMicroseconds, $0.id) > ($1.occurredAtMicroseconds, $1.id) }
                 found.removeLast(max(0, found.count - limit))
@@ -68,6 +73,15 @@ extension PostgresConnection {
         return (through, BackgroundProgress(step: BackgroundStep.paymentLinks.name, done: done, total: total))
     }
 
+    /// Nil if all blocks have the details of their payments.
+    func detailLinksLeft() throws(PostgresError) -> BackgroundProgress? {
+        let name = BackgroundStep.detailLinks.name
+        let step = try query("SELECT done, total, is_finished FROM background_steps WHERE name = $1", [.text(name)])
+        guard step.rowCount > 0 else { return BackgroundProgress(step: name, done: 0, total: 0) }
+        guard try !step.bool(0, 2) else { return nil }
+        return try BackgroundProgress(step: name, done: Int(step.int8(0, 0)), total: Int(step.int8(0, 1)))
+    }
+
     /// Opens a cursor over the blocks that may hold such payments.
     private func openBlocks(
         _ search: LinkSearch, _ filter: TransactionFilter, after cursor: TransactionCursor?
@@ -90,6 +104,9 @@ extension PostgresConnection {
 extension FilteredQuery {
     /// Holds for the blocks of `payment_links` that may have such payments.
     mutating func condition(for search: LinkSearch) -> String {
-        search.bits.map { "get_bit(filter, \(place(.int8($0)))) = 1" }.joined(separator: " AND ")
+        let hasBits = search.bits.map { "get_bit(filter, \(place(.int8($0)))) = 1" }.joined(separator: " AND ")
+        guard search.detail != nil else { return hasBits }
+        // A block from before version 0.6 may be left if all its payments are deleted.
+        return "CASE WHEN octet_length(filter) > \(LinkBlock.filterBytes) THEN \(hasBits) END"
     }
 }

@@ -9,6 +9,17 @@ package import Security
 /// order. Zero: the payment has none; in a search: any will do.
 typealias LinkKeys = SIMD8<UInt64>
 
+extension LinkKeys {
+    init(user: UInt64) { self.init(user, 0, 0, 0, 0, 0, 0, 0) }
+}
+
+/// What links need of a payment's body, and what the rules know of it.
+struct LinkedPayment {
+    var keys: LinkKeys
+    let details: DetailKeys
+    let event: PaymentEvent
+}
+
 extension BlindIndex {
     /// Equal for all spellings of an address, and for an IPv4 address in IPv6's form.
     package func address(_ text: String) -> UInt64 {
@@ -61,10 +72,9 @@ struct LinkReader: Sendable {
         try payment(id, body).keys
     }
 
-    /// Also what the rules know of it.
     mutating func payment(
         _ id: TransactionID, _ body: [UInt8]
-    ) throws(PostgresError) -> (keys: LinkKeys, event: PaymentEvent) {
+    ) throws(PostgresError) -> LinkedPayment {
         let blindIndex = blindIndex
         return try read(id, body) { try Self.decode($0, of: id, blindIndex) }
     }
@@ -72,7 +82,7 @@ struct LinkReader: Sendable {
     /// The same for the payment at this position of an entry whose bodies the ledger may have opened.
     mutating func payment(
         _ id: TransactionID, _ body: [UInt8], at position: Int, among opened: OpenedBodies?
-    ) throws(PostgresError) -> (keys: LinkKeys, event: PaymentEvent) {
+    ) throws(PostgresError) -> LinkedPayment {
         guard let opened, let place = opened.range(of: id, at: position) else { return try payment(id, body) }
         do {
             return try opened.bytes[place].withUnsafeBytes { try Self.decode($0, of: id, blindIndex) }
@@ -83,11 +93,13 @@ struct LinkReader: Sendable {
 
     private static func decode(
         _ plain: UnsafeRawBufferPointer, of id: TransactionID, _ blindIndex: BlindIndex
-    ) throws -> (keys: LinkKeys, event: PaymentEvent) {
+    ) throws -> LinkedPayment {
         let links = try TransactionBody.decodeLinks(plain)
         let event = links.event
+        let details = DetailKeys(fields: links.fields, blindIndex.field)
         guard links.isInNormalForm else {
-            return (blindIndex.keys(of: try TransactionBody.decode(plain).inNormalForm), event)
+            let keys = blindIndex.keys(of: try TransactionBody.decode(plain).inNormalForm)
+            return LinkedPayment(keys: keys, details: details, event: event)
         }
         var keys = LinkKeys(blindIndex.customer(of: event, id), 0, event.merchantKey, event.deviceKey, 0, 0, 0, 0)
         if links.hasMerchantID {
@@ -95,7 +107,7 @@ struct LinkReader: Sendable {
             keys[2] = blindIndex.merchant(name: links.merchant)
         }
         if let address = links.address { keys[4] = blindIndex.address(String(decoding: address, as: UTF8.self)) }
-        return (keys, event)
+        return LinkedPayment(keys: keys, details: details, event: event)
     }
 
     /// Only its numbers.
@@ -132,7 +144,7 @@ struct LinkBlock {
     /// An id and a mark.
     static let entryBytes = 32
     /// A Bloom filter of 2^14 bits. A full block sets about a fifth of them, so one block in a thousand is read in vain.
-    private static let filterBytes = 2_048
+    static let filterBytes = 2_048
 
     /// The place of the first payment in the log names the block.
     let index: LogIndex
@@ -144,11 +156,16 @@ struct LinkBlock {
 
     var isFull: Bool { entries.count >= Self.capacity * Self.entryBytes }
 
-    init(index: LogIndex, position: Int32) {
+    /// Blocks of schemas before version 0.6 have no `DetailFilter`.
+    var hasDetails: Bool { filter.count > Self.filterBytes }
+
+    static func filterBytes(withDetails: Bool) -> Int { filterBytes + (withDetails ? DetailFilter.byteCount : 0) }
+
+    init(index: LogIndex, position: Int32, hasDetails: Bool) {
         self.index = index
         self.position = position
         (first, last) = (.max, .min)
-        filter = [UInt8](repeating: 0, count: Self.filterBytes)
+        filter = [UInt8](repeating: 0, count: Self.filterBytes(withDetails: hasDetails))
         entries = []
         entries.reserveCapacity(Self.capacity * Self.entryBytes)
     }
@@ -163,23 +180,33 @@ struct LinkBlock {
         entries = try result.bytea(row, 5)
     }
 
-    mutating func add(_ id: TransactionID, _ keys: LinkKeys, _ decision: Decision, occurredAtMicroseconds time: Int64) {
+    mutating func add(_ id: TransactionID, _ payment: LinkedPayment, _ decision: Decision) {
+        let keys = payment.keys
+        let time = payment.event.occurredAtMicroseconds
         first = min(first, time)
         last = max(last, time)
         for lane in keys.indices where keys[lane] != 0 {
-            set(keys[lane])
-            if decision != .approve { set(Self.key(keys[lane], decision)) }
+            set(Self.bits(of: keys[lane]))
+            if decision != .approve { set(Self.bits(of: Self.key(keys[lane], decision))) }
         }
-        withUnsafeBytes(of: (id.rawValue, Self.mark(keys, decision))) { entries.append(contentsOf: $0) }
+        var mark = Self.mark(keys, decision)
+        if hasDetails, !payment.details.isEmpty {
+            for key in payment.details { set(Self.bits(ofDetail: key)) }
+            mark |= DetailFilter.mark(of: payment.details)
+        }
+        withUnsafeBytes(of: (id.rawValue, mark)) { entries.append(contentsOf: $0) }
     }
 
-    private mutating func set(_ key: UInt64) {
-        let bits = Self.bits(of: key)
+    private mutating func set(_ bits: SIMD4<UInt64>) {
         for lane in bits.indices { filter[Int(bits[lane] >> 3)] |= 1 << UInt8(bits[lane] & 7) }
     }
 
     /// The bits of the filter that stand for a key, numbered as PostgreSQL's `get_bit` does.
     static func bits(of key: UInt64) -> SIMD4<UInt64> { (SIMD4(repeating: key) &>> SIMD4(0, 14, 28, 42)) & 16_383 }
+
+    static func bits(ofDetail key: UInt64) -> SIMD4<UInt64> {
+        DetailFilter.bits(of: key) &+ UInt64(filterBytes * UInt8.bitWidth)
+    }
 
     /// Payments that were not approved are few and often searched for, so the filter also has their keys in this form.
     static func key(_ key: UInt64, _ decision: Decision?) -> UInt64 {
@@ -202,27 +229,34 @@ struct LinkBlock {
 /// What payments must have to be found.
 struct LinkSearch: Sendable {
     private let keys: LinkKeys
+    private let indexedKeys: LinkKeys
+    /// A `SharedDetail.searchKey`.
+    let detail: UInt64?
     private let decision: Decision?
     private let mark: SIMD8<UInt16>
     /// All bits of the parts of `mark` that count.
     private let mask: SIMD8<UInt16>
 
-    init(_ keys: LinkKeys, _ decision: Decision?) {
+    init(_ keys: LinkKeys, detail: UInt64? = nil, _ decision: Decision?) {
         self.keys = keys
+        self.detail = detail
         self.decision = decision
-        mark = LinkBlock.mark(keys, decision)
-        var mask = SIMD8<UInt16>.zero
-        for lane in keys.indices where keys[lane] != 0 { mask[lane] = .max }
+        // A detail that came with an outcome has an entry of its own, which lacks the other keys.
+        indexedKeys = detail == nil ? keys : .zero
+        var mask = DetailFilter.mark(of: detail.map { [$0] } ?? [])
+        mark = LinkBlock.mark(indexedKeys, decision) | mask
+        for lane in keys.indices where indexedKeys[lane] != 0 { mask[lane] = .max }
         if decision != nil { mask[7] = .max }
         self.mask = mask
     }
 
     /// Bits that are set in the filter of every block with such payments.
     var bits: [Int64] {
-        keys.indices.filter { keys[$0] != 0 }.flatMap { lane in
-            let bits = LinkBlock.bits(of: LinkBlock.key(keys[lane], decision))
-            return bits.indices.map { Int64(bits[$0]) }
+        let ofKeys = keys.indices.filter { indexedKeys[$0] != 0 }.map {
+            LinkBlock.bits(of: LinkBlock.key(keys[$0], decision))
         }
+        let all = detail.map { [LinkBlock.bits(ofDetail: $0)] } ?? ofKeys
+        return all.flatMap { bits in bits.indices.map { Int64(bits[$0]) } }
     }
 
     /// The payments in the entries of a block that may be meant, with marks of their users; their bodies decide.
@@ -236,76 +270,8 @@ struct LinkSearch: Sendable {
         }
     }
 
-    func matches(_ found: LinkKeys) -> Bool { keys.indices.allSatisfy { keys[$0] == 0 || keys[$0] == found[$0] } }
-}
-
-/// Puts payments into blocks.
-struct LinkWriter {
-    private static let columns = "log_index, position, first_at, last_at, filter, entries"
-    private(set) var blocks: [LinkBlock] = []
-
-    /// Goes on with the newest block if it has room: that block is taken out of the table.
-    static func continuing(_ connection: PostgresConnection) throws(PostgresError) -> LinkWriter {
-        let newest = try connection.query(
-            """
-            DELETE FROM payment_links WHERE (log_index, position) = (
-                SELECT log_index, position FROM payment_links ORDER BY log_index DESC, position DESC LIMIT 1
-            ) AND octet_length(entries) < $1 RETURNING \(columns)
-            """, [.int4(Int32(LinkBlock.capacity * LinkBlock.entryBytes))])
-        var writer = LinkWriter()
-        if newest.rowCount > 0 { writer.blocks.append(try LinkBlock(newest, 0)) }
-        return writer
-    }
-
-    /// - Parameters:
-    ///   - index: the entry that carried the payment.
-    ///   - position: the payment's place in that entry.
-    mutating func add(
-        _ id: TransactionID, at index: LogIndex, _ position: Int32, _ keys: LinkKeys, _ decision: Decision,
-        occurredAtMicroseconds time: Int64
-    ) {
-        if blocks.last?.isFull ?? true { blocks.append(LinkBlock(index: index, position: position)) }
-        blocks[blocks.count - 1].add(id, keys, decision, occurredAtMicroseconds: time)
-    }
-
-    /// Writes the selected blocks again, without the payments that were deleted. A filter can't forget a key.
-    static func rewrite(
-        _ selection: FilteredQuery, _ reader: inout LinkReader, _ connection: PostgresConnection
-    ) throws(PostgresError) {
-        let old = try connection.query(
-            "SELECT log_index, position FROM payment_links \(selection.condition)", selection.parameters)
-        for row in 0..<old.rowCount {
-            var block = LinkBlock(index: try old.index(row, 0), position: try old.int4(row, 1))
-            let entries = try connection.query(
-                "DELETE FROM payment_links WHERE (log_index, position) = ($1, $2) RETURNING entries",
-                [.bits(block.index.rawValue), .int4(block.position)])
-            // The applier may have taken the newest block meanwhile, to add later payments to it.
-            guard entries.rowCount > 0 else { continue }
-            let ids = LinkSearch(.zero, nil).candidates(in: try entries.bytea(0, 0)).map { $0.id }
-            let left = try connection.query(
-                "SELECT id, occurred_at, decision, body FROM transactions WHERE id = ANY($1)", [.uuidArray(ids)])
-            for payment in 0..<left.rowCount {
-                let id = try left.id(payment, 0)
-                block.add(
-                    id, try reader.keys(id, try left.bytea(payment, 3)), try left.decision(payment, 2),
-                    occurredAtMicroseconds: try left.timestamp(payment, 1))
-            }
-            if left.rowCount > 0 { try LinkWriter(blocks: [block]).write(connection) }
-        }
-    }
-
-    func write(_ connection: PostgresConnection) throws(PostgresError) {
-        var rest = blocks[...]
-        try connection.copyIn("COPY payment_links (\(Self.columns)) FROM STDIN (FORMAT binary)") { encoder in
-            guard let block = rest.popFirst() else { return false }
-            encoder.beginRow(fields: 6)
-            encoder.append(bits: block.index.rawValue)
-            encoder.append(block.position)
-            encoder.appendTimestamp(block.first)
-            encoder.appendTimestamp(block.last)
-            encoder.append(block.filter)
-            encoder.append(block.entries)
-            return true
-        }
+    func matches(_ found: LinkedPayment) -> Bool {
+        keys.indices.allSatisfy { keys[$0] == 0 || keys[$0] == found.keys[$0] }
+            && detail.map(found.details.contains) ?? true
     }
 }

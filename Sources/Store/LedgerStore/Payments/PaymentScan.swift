@@ -4,6 +4,7 @@ import Detection
 import Ledger
 import Postgres
 public import Raft
+import Security
 
 /// What a scan needs of a payment.
 struct Glance: Sendable {
@@ -29,47 +30,102 @@ extension LedgerStore {
     ) async throws -> (found: [StoredTransaction], next: TransactionCursor?, scanned: ScanProgress) {
         try check(limit, Self.pageLimits)
         let end = ContinuousClock.now + time
+        var filter = filter
+        if let key = sieve.detailKey(links.blindIndex.field), try await hasDetailLinks(atLeast, deadline) {
+            filter.detailKey = key
+        }
         let isIndexed = !filter.userKeys.isEmpty || filter.ids != nil || filter.search(links.blindIndex) != nil
-        var (found, next, count) = ([StoredTransaction](), cursor, 0)
+        var found: [StoredTransaction] = []
+        var next = cursor
+        var count = 0
         repeat {
             let began = ContinuousClock.now
-            var page: StoredTransactionPage?
+            let scan = Scan(filter: filter, sieve: sieve, room: limit - found.count, after: next)
+            let sifted: Sifted
             if isIndexed {
-                page = try await transactions(
+                let page = try await transactions(
                     filter, limit: Glance.stretch, after: next, atLeast: atLeast, deadline: deadline)
-            }
-            let (ids, start, room) = (page?.transactions.map(\.id), next, limit - found.count)
-            if ids?.isEmpty == true { return (found, nil, ScanProgress(count, next: nil)) }
-            let sifted: Sifted = try await read(atLeast: atLeast, deadline: deadline) { [links] connection in
-                let (glances, applied) = try connection.glances(
-                    filter.only(ids), after: start, withLabels: sieve.label != nil, reason: sieve.rule, links)
-                var (result, passed) = (Sifted(), [TransactionID]())
-                for glance in glances where passed.count < room {
-                    if sieve.passes(glance) { passed.append(glance.place.id) }
-                    result.count += 1
-                }
-                if result.count < glances.count || glances.count == Glance.stretch {
-                    result.next = glances[result.count - 1].place
-                }
-                if !passed.isEmpty {
-                    result.found = try connection.transactions(filter.only(passed), limit: room, after: nil)
-                        .transactions
-                }
-                return (result, applied)
+                sifted = try scan.sift(page, links)
+            } else {
+                sifted = try await read(atLeast: atLeast, deadline: deadline) { [links] in try scan.sift($0, links) }
             }
             found += sifted.found
             count += sifted.count
-            next = sifted.next ?? page?.next
+            next = sifted.next
             if next != nil, found.count < limit { try await backgroundShare.giveWay(since: began) }
         } while next != nil && found.count < limit && ContinuousClock.now < end
         return (found, next, ScanProgress(count, next: next))
+    }
+
+    /// False until an upgrade has given the links of all payments their details.
+    private func hasDetailLinks(_ atLeast: LogIndex, _ deadline: ContinuousClock.Instant) async throws -> Bool {
+        try await read(atLeast: atLeast, deadline: deadline) { connection in
+            let applied = try connection.query("SELECT applied_index FROM ledger").index(0, 0)
+            return (try connection.detailLinksLeft() == nil && connection.linksLeft(from: .min) == nil, applied)
+        }
     }
 }
 
 private struct Sifted: Sendable {
     var found: [StoredTransaction] = []
+    /// The payments that were looked at.
     var count = 0
     var next: TransactionCursor?
+}
+
+/// One stretch of a scan.
+private struct Scan: Sendable {
+    let filter: TransactionFilter
+    let sieve: PaymentSieve
+    /// The payments that the page still needs.
+    let room: Int
+    let after: TransactionCursor?
+
+    /// For the payments that an index has found.
+    func sift(_ page: StoredTransactionPage, _ reader: LinkReader) throws -> Sifted {
+        var reader = reader
+        var sifted = Sifted(next: page.next)
+        for stored in page.transactions {
+            guard sifted.found.count < room else {
+                sifted.next = page.transactions[sifted.count - 1].place
+                break
+            }
+            let transaction = try reader.transaction(stored.id, stored.body)
+            let codes = sieve.rule == nil ? [] : try stored.scored(reader.sealer).reasonCodes
+            let glance = Glance(
+                place: stored.place, transaction: transaction, ruling: stored.ruling,
+                course: Course(stored.ruling, stored.outcome?.outcome ?? transaction.paymentOutcome),
+                verdict: stored.label?.verdict, hasReason: sieve.rule.map(codes.contains) ?? false)
+            if sieve.passes(glance, reader.blindIndex.field) { sifted.found.append(stored) }
+            sifted.count += 1
+        }
+        return sifted
+    }
+
+    /// Reads only what the sieve needs of each payment, and then the whole rows of those that have passed.
+    func sift(_ connection: PostgresConnection, _ reader: LinkReader) throws -> (Sifted, applied: LogIndex) {
+        let (glances, applied) = try connection.glances(
+            filter, after: after, withLabels: sieve.label != nil, reason: sieve.rule, reader)
+        var sifted = Sifted()
+        var passed: [TransactionID] = []
+        for glance in glances where passed.count < room {
+            if sieve.passes(glance, reader.blindIndex.field) { passed.append(glance.place.id) }
+            sifted.count += 1
+        }
+        if sifted.count < glances.count || glances.count == Glance.stretch {
+            sifted.next = glances[sifted.count - 1].place
+        }
+        if !passed.isEmpty {
+            sifted.found = try connection.transactions(filter.only(passed), limit: room, after: nil).transactions
+        }
+        return (sifted, applied)
+    }
+}
+
+extension StoredTransaction {
+    fileprivate var place: TransactionCursor {
+        TransactionCursor(occurredAtMicroseconds: occurredAtMicroseconds, id: id)
+    }
 }
 
 extension ScanProgress {

@@ -2,8 +2,9 @@ import Basics
 public import Detection
 import Glibc
 public import Ledger
+import Security
 
-/// Conditions that no index serves, most of them because the text is encrypted. All must hold.
+/// Conditions that PostgreSQL can't test, most of them because the text is encrypted. All must hold.
 public struct PaymentSieve: Equatable, Sendable {
     /// A part of a name, an id, the IP address or an own field's value, in any case.
     public var part: String? {
@@ -31,7 +32,13 @@ public struct PaymentSieve: Equatable, Sendable {
 
     public init() {}
 
-    func passes(_ glance: Glance) -> Bool {
+    /// The key by which links find the payments with the field's value. Nil if they don't have that field.
+    func detailKey(_ hash: SipHash) -> UInt64? {
+        guard let fieldName, let fieldValue, !fieldValue.isEmpty else { return nil }
+        return SharedDetail(field: fieldName)?.searchKey(of: fieldValue, hash)
+    }
+
+    func passes(_ glance: Glance, _ hash: SipHash) -> Bool {
         let payment = glance.transaction
         if let label, label != (glance.verdict?.name ?? Self.noLabel) { return false }
         if rule != nil, !glance.hasReason { return false }
@@ -45,7 +52,11 @@ public struct PaymentSieve: Equatable, Sendable {
         if let maximumAmount, maximumAmount.isRoughlyBelow(payment.amount) { return false }
         if let fieldName {
             guard let field = payment.fields.all.first(where: { $0.name == fieldName }) else { return false }
-            if let fieldValue, fieldValue != field.value { return false }
+            // By their keys, a card number also finds its token.
+            let detail = SharedDetail(field: fieldName) ?? .card
+            if let fieldValue, detail.searchKey(of: fieldValue, hash) != detail.searchKey(of: field.value, hash) {
+                return false
+            }
         }
         guard let part else { return true }
         func hasPart(_ text: String) -> Bool { strstr(text.uppercased(), part) != nil }

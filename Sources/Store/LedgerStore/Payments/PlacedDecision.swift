@@ -12,8 +12,7 @@ package struct PlacedDecision: Sendable {
     package let acceptedAtMicroseconds: Int64
     package let ruling: Ruling
     package let score: Float
-    /// A JSON array.
-    package let reasons: [UInt8]
+    package let reasons: StoredReasons
     /// Sealed.
     package let body: [UInt8]
 
@@ -23,7 +22,7 @@ package struct PlacedDecision: Sendable {
         return groups.lazy.flatMap(\.records).enumerated().map { ordinal, record in
             PlacedDecision(
                 position: EntryPosition(index: index, ordinal: UInt32(ordinal)), id: record.id, userKey: record.userKey,
-                acceptedAtMicroseconds: time, ruling: record.ruling, score: record.score, reasons: record.reasons,
+                acceptedAtMicroseconds: time, ruling: record.ruling, score: record.score, reasons: record.storedReasons,
                 body: record.body)
         }
     }
@@ -51,18 +50,17 @@ extension LedgerHistory {
     private func decisions(after: UInt64, through: UInt64, limit: Int) throws -> [PlacedDecision]? {
         let result = try idleConnection.query(
             """
-            SELECT log_index, position, id, user_key, accepted_at, decision, score, reasons, body
+            SELECT log_index, position, id, user_key, accepted_at, \(LedgerStore.ruling), score, \(LedgerStore.reasons), body
             FROM (SELECT * FROM transactions WHERE log_index > $1 AND log_index <= $2 LIMIT $3) t
             ORDER BY log_index, position
             """, [.bits(after), .bits(through), .int8(Int64(limit))])
         guard result.rowCount < limit else { return nil }
         return try (0..<result.rowCount).map { row in
-            let reasons = try result.jsonb(row, 7)
-            return try PlacedDecision(
+            try PlacedDecision(
                 position: EntryPosition(index: result.index(row, 0), ordinal: UInt32(result.int4(row, 1))),
                 id: result.id(row, 2), userKey: result.bits(row, 3), acceptedAtMicroseconds: result.timestamp(row, 4),
-                ruling: Ruling(result.decision(row, 5), reasons: reasons), score: result.float4(row, 6),
-                reasons: reasons, body: result.bytea(row, 8))
+                ruling: result.ruling(row, 5), score: result.float4(row, 6),
+                reasons: StoredReasons(result.bytea(row, 7)), body: result.bytea(row, 8))
         }
     }
 }

@@ -2,15 +2,20 @@ import Detection
 import Postgres
 
 extension LedgerStore {
-    /// The `Ruling` of the transaction `t`, for `PostgresResult.ruling`: its raw value, so the reasons need not travel.
+    /// The `Ruling` of the transaction `t`, for `PostgresResult.ruling`: its raw value. A row from before
+    /// version 0.6 may have only its decision, and the notes among its reasons.
     static let ruling: String = {
         let decisions = Decision.allCases.map { "WHEN '\($0.name)' THEN \($0.rawValue)" }
         let notes = Ruling.Note.allCases.map { "\(hasNote($0))::int4 * \(Ruling.approve.with($0).rawValue)" }
-        return "(CASE t.decision::text \(decisions.joined(separator: " ")) END + \(notes.joined(separator: " + ")))"
+        let earlier =
+            "CASE t.decision::text \(decisions.joined(separator: " ")) END + \(notes.joined(separator: " + "))"
+        return "coalesce(t.ruling, \(earlier))"
     }()
 
-    /// Whether the transaction `t` has this note.
-    static func hasNote(_ note: Ruling.Note) -> String { #"(t.reasons @> '[{"code":"\#(note.rawValue)"}]')"# }
+    /// The `StoredReasons` of the transaction `t`.
+    static let reasons = "coalesce(t.sealed_reasons, convert_to(t.reasons::text, 'UTF8'))"
+
+    private static func hasNote(_ note: Ruling.Note) -> String { #"(t.reasons @> '[{"code":"\#(note.rawValue)"}]')"# }
 }
 
 extension PostgresResult {

@@ -4,7 +4,7 @@ import FoundationEssentials
 public import Ledger
 import Postgres
 public import Raft
-import Security
+public import Security
 
 /// A transaction as the database holds it; the body is still sealed.
 public struct StoredTransaction: Equatable, Sendable {
@@ -14,11 +14,10 @@ public struct StoredTransaction: Equatable, Sendable {
     /// The time of that entry, microseconds since 1970 UTC.
     public let acceptedAtMicroseconds: Int64
     public let occurredAtMicroseconds: Int64
-    public let decision: Decision
+    public let ruling: Ruling
     /// 0...1.
     public let score: Float
-    /// A JSON array, as PostgreSQL writes it.
-    public let reasons: [UInt8]
+    public let reasons: StoredReasons
     public let fingerprint: UInt64
     /// The newest: see `Amendment`. Sealed; the associated data are the id's 16 big-endian bytes.
     public let body: [UInt8]
@@ -28,8 +27,11 @@ public struct StoredTransaction: Equatable, Sendable {
     /// The one that was reported after it was stored.
     public let outcome: OutcomeReport?
 
-    public var ruling: Ruling { Ruling(decision, reasons: reasons) }
-    public var scored: ScoredDecision { ScoredDecision(decision: decision, score: score, reasons: reasons) }
+    public var decision: Decision { ruling.decision }
+
+    public func scored(_ sealer: Sealer) throws -> ScoredDecision {
+        ScoredDecision(ruling, score: score, reasons: try reasons.opened(for: id, sealer))
+    }
 }
 
 /// What the models said of a stored transaction, and which they were.
@@ -69,6 +71,10 @@ public struct TransactionFilter: Equatable, Sendable {
     public var merchant: String?
     public var deviceID: String?
     public var ip: String?
+    /// The keyed hash of a merchant's id, instead of `merchantID`.
+    public var merchantIDKey: UInt64?
+    /// The `SharedDetail.searchKey` of one of the payment's own fields.
+    public var detailKey: UInt64?
     /// One of these few; nil: any payment.
     public var ids: [TransactionID]?
     public var decision: Decision?
@@ -95,13 +101,16 @@ public struct TransactionFilter: Equatable, Sendable {
 
     /// What payments must share; nil if that is the user at most.
     func search(_ blindIndex: BlindIndex) -> LinkSearch? {
-        guard merchantID != nil || merchant != nil || deviceID != nil || ip != nil else { return nil }
+        let merchantIDKey = merchantID.map { blindIndex.merchant(id: $0.inNormalForm) } ?? merchantIDKey
+        guard merchantIDKey != nil || merchant != nil || deviceID != nil || ip != nil || detailKey != nil else {
+            return nil
+        }
         let keys = LinkKeys(
-            userKeys.first ?? 0, merchantID.map { blindIndex.merchant(id: $0.inNormalForm) } ?? 0,
+            userKeys.first ?? 0, merchantIDKey ?? 0,
             merchant.map { blindIndex.merchant(name: $0.inNormalForm) } ?? 0,
             deviceID.map { blindIndex.index($0.inNormalForm, in: .device) } ?? 0, ip.map(blindIndex.address) ?? 0,
             0, 0, 0)
-        return LinkSearch(keys, decision)
+        return LinkSearch(keys, detail: detailKey, decision)
     }
 }
 
@@ -158,8 +167,8 @@ public struct TransactionCursor: Equatable, Sendable, CustomStringConvertible {
 extension LedgerStore {
     /// Of the transaction `t`, its label `n` and its outcome `o`: 23 of them.
     static let transactionColumns = """
-        t.id, t.log_index, t.accepted_at, t.occurred_at, t.decision, t.score, t.reasons, t.fingerprint, \(LaterFacts.body()),
-        t.model_id, t.rules_score, t.forest_score, t.transformer_score, t.probability, t.shadow_model_id,
+        t.id, t.log_index, t.accepted_at, t.occurred_at, \(ruling), t.score, \(reasons), t.fingerprint,
+        \(LaterFacts.body()), t.model_id, t.rules_score, t.forest_score, t.transformer_score, t.probability, t.shadow_model_id,
         t.shadow_probability, t.shadow_decision, n.verdict, n.source, n.labelled_at, n.log_index, o.outcome, o.code
         """
     /// The transaction `t` whose id is in this column. PostgreSQL keeps no statistics of a partitioned table as a whole,
@@ -323,7 +332,7 @@ extension PostgresConnection {
         var reader = reader
         let found = try transactions(filter, limit: ids.count, after: cursor)
         return (
-            try found.transactions.filter { try search?.matches(reader.keys($0.id, $0.body)) ?? true }, found.applied
+            try found.transactions.filter { try search?.matches(reader.payment($0.id, $0.body)) ?? true }, found.applied
         )
     }
 
@@ -412,9 +421,9 @@ extension StoredTransaction {
         logIndex = try result.index(row, 2)
         acceptedAtMicroseconds = try result.timestamp(row, 3)
         occurredAtMicroseconds = try result.timestamp(row, 4)
-        decision = try result.decision(row, 5)
+        ruling = try result.ruling(row, 5)
         score = try result.float4(row, 6)
-        reasons = try result.jsonb(row, 7)
+        reasons = StoredReasons(try result.bytea(row, 7))
         fingerprint = try result.bits(row, 8)
         body = try result.bytea(row, 9)
         judging = try StoredScores(result, row, 10)

@@ -137,23 +137,24 @@ extension PostgresConnection {
         return try query("DELETE FROM transactions WHERE id = ANY($1)", parameters).affectedRows
     }
 
-    /// Deletes the references, outcomes, amendments, labels, alerts and reviews of payments.
+    /// A new version of this row shows `CaseIndex` that payments are gone or have changed.
+    static let notingDeletion = "UPDATE background_steps SET done = done WHERE name = 'alert_search' AND is_finished"
+
+    /// Deletes the alerts of payments, and their rows in `DataInventory.tablesOfPayments`.
     ///
     /// - Parameter isMeant: the condition on the column with a payment's id.
     func deleteAttachments(where isMeant: (String) -> String, _ parameters: [PostgresParameter]) throws(PostgresError) {
+        let deletions = DataInventory.tablesOfPayments.map { table in
+            "of_\(table.name) AS (DELETE FROM \(table.name) WHERE \(isMeant(table.column)))"
+        }
         try query(
             """
             WITH gone AS (DELETE FROM alerts WHERE \(isMeant("id")) RETURNING created_at, log_index, position),
             searchable AS (
                 DELETE FROM alert_search s USING gone g
                 WHERE (s.created_at, s.log_index, s.position) = (g.created_at, g.log_index, g.position)),
-            -- A new version of this row shows `CaseIndex` that payments are gone.
-            noted AS (UPDATE background_steps SET done = done WHERE name = 'alert_search' AND is_finished),
-            reported AS (DELETE FROM outcomes WHERE \(isMeant("transaction_id"))),
-            amended AS (DELETE FROM amendments WHERE \(isMeant("transaction_id"))),
-            named AS (DELETE FROM payment_references WHERE \(isMeant("transaction_id"))),
-            reviewed AS (DELETE FROM alert_reviews WHERE \(isMeant("transaction_id")))
-            DELETE FROM labels WHERE \(isMeant("transaction_id"))
+            \(deletions.joined(separator: ", "))
+            \(Self.notingDeletion)
             """, parameters)
     }
 }

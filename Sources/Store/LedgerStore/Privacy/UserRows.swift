@@ -60,24 +60,29 @@ extension PostgresConnection {
         var letters = UserLetters(of: userKeys, search: search, links, self)
         try letters.deleteAll()
         var deleted = 0
+        var owners: Set<UInt64> = []
         while true {
             var user = FilteredQuery()
             let rows = try query(
-                "SELECT id FROM (\(try payments(of: userKeys, limit: 5_000, &user))) t", user.parameters)
+                "SELECT id, user_key FROM (\(try payments(of: userKeys, limit: 5_000, &user))) t", user.parameters)
             guard rows.rowCount > 0 else { break }
             let ids = try rows.mapRows { row throws(PostgresError) in try rows.id(row, 0) }
+            for row in 0..<rows.rowCount { owners.insert(try rows.bits(row, 1)) }
             deleted += try deletePayments(ids)
         }
         // Waits for the blocks that the background worker is writing again.
         try execute("LOCK stale_links IN EXCLUSIVE MODE")
-        // Links have the key of the id's normal form, which is the first.
-        var blocks = FilteredQuery()
-        let hasUser = blocks.condition(for: LinkSearch(LinkKeys(userKeys[0], 0, 0, 0, 0, 0, 0, 0), nil))
-        blocks.conditions.append(hasUser)
-        try LinkWriter.rewrite(blocks, &links, self)
+        // Links have the key of the id's normal form, which is the first, or that of a guest.
+        for owner in owners.union([userKeys[0]]) {
+            var blocks = FilteredQuery()
+            let hasUser = blocks.condition(for: LinkSearch(LinkKeys(user: owner), nil))
+            blocks.conditions.append(hasUser)
+            try LinkWriter.rewrite(blocks, &links, self)
+        }
 
+        let erasedKeys = Set(userKeys)
         try forEachListChange { (index, change) throws(PostgresError) in
-            let erased = change.erasing(userKeys, withSharedReasons: isFirstForm)
+            let erased = change.erasing(erasedKeys, withSharedReasons: isFirstForm)
             guard erased != change else { return }
             try query(
                 "UPDATE detection_changes SET change = $2 WHERE log_index = $1",

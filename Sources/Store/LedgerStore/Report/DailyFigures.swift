@@ -37,7 +37,7 @@ struct DailyFigures {
     private var recount: Recount?
     private var entriesAtOnce = UInt64.max
     /// By the text of their reasons' codes. Most payments have one of a few.
-    private var knownCodes: [String: (codes: [String], causes: [String])] = [:]
+    private var knownCauses: [String: [String]] = [:]
 
     /// Nil if the schema has no daily figures yet, and while the database holds only a part of a snapshot.
     init?(_ connection: PostgresConnection, _ links: LinkReader, _ handover: FigureHandover) throws(PostgresError) {
@@ -190,7 +190,7 @@ struct DailyFigures {
         let then = "\(entry) + 1, 0"
         let rows = try connection.query(
             """
-            SELECT t.id, t.occurred_at, t.body, t.decision, jsonb_path_query_array(t.reasons, '$[*].code')::text,
+            SELECT t.id, t.occurred_at, t.body, \(LedgerStore.ruling), jsonb_path_query_array(t.reasons, '$[*].code')::text,
                 n.verdict, n.source, o.outcome, o.code
             FROM (\(selection)) t \(LaterFacts.label(before: then)) \(LaterFacts.outcome(before: then))
             """, parameters)
@@ -200,9 +200,9 @@ struct DailyFigures {
             if last.map({ $0 < place }) ?? true { last = place }
             let event = try links.event(place.id, rows.bytea(row, 2))
 
-            let (codes, causes) = reasons(in: try rows.text(row, 4))
+            let causes = causes(in: try rows.text(row, 4))
             let measures = try Measures(
-                Ruling(rows.decision(row, 3)) { codes.contains($0.rawValue) },
+                rows.ruling(row, 3),
                 rows.outcome(row, 7, of: place.id)?.outcome ?? event.outcome, rows.optional(row, 5, rows.verdict),
                 source: rows.optional(row, 6, rows.text))
             sums.add(event, at: place.time, measures, causes: causes, sign: sign)
@@ -211,12 +211,13 @@ struct DailyFigures {
     }
 
     /// - Parameter array: the codes in JSON. They have no character that it would escape.
-    private mutating func reasons(in array: String) -> (codes: [String], causes: [String]) {
-        if let known = knownCodes[array] { return known }
-        if knownCodes.count >= 10_000 { knownCodes.removeAll() }
+    private mutating func causes(in array: String) -> [String] {
+        if let known = knownCauses[array] { return known }
+        if knownCauses.count >= 10_000 { knownCauses.removeAll() }
         let codes = array.split { "[]\", ".contains($0) }.map(String.init)
-        knownCodes[array] = (codes, FigureCause.all(among: codes))
-        return reasons(in: array)
+        let causes = FigureCause.all(among: codes)
+        knownCauses[array] = causes
+        return causes
     }
 
     private mutating func write(_ sums: FigureSums, reaching index: UInt64) throws(PostgresError) {
@@ -226,20 +227,7 @@ struct DailyFigures {
         guard moved.affectedRows == 1 else {
             throw PostgresError(.unexpectedResult, "the content was replaced meanwhile")
         }
-        let rows = Array(sums.rows.filter { $0.value != (0, 0) })
-        try connection.query(
-            """
-            INSERT INTO daily_figures AS f SELECT * FROM unnest(
-                $1::timestamptz[], $2::text[], $3::text[], $4::text[], $5::int4[], $6::int8[], $7::text[]::numeric[])
-            ON CONFLICT ON CONSTRAINT daily_figures_pkey
-            DO UPDATE SET payments = f.payments + excluded.payments, amount = f.amount + excluded.amount
-            """,
-            [
-                .timestampArray(rows.map(\.key.day)), .textArray(rows.map(\.key.kind.name)),
-                .textArray(rows.map(\.key.currency.description)), .textArray(rows.map(\.key.cause)),
-                .int4Array(rows.map(\.key.measures.rawValue)), .int8Array(rows.map(\.value.payments)),
-                .textArray(rows.map { "\($0.value.minorUnits)" }),
-            ])
+        try StoredFigures(connection: connection, blindIndex: links.blindIndex).add(sums)
         counted = index
     }
 }

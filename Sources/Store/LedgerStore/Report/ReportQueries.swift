@@ -3,6 +3,7 @@ package import Detection
 import Ledger
 import Postgres
 package import Raft
+import Security
 
 /// The payments of one month that have the same currency, cause and measures.
 package struct MonthlySum: Sendable, Equatable {
@@ -12,8 +13,8 @@ package struct MonthlySum: Sendable, Equatable {
     /// See `FigureCause`.
     package let cause: String
     package let measures: Measures
-    package let payments: Int
-    package let minorUnits: Int128
+    package fileprivate(set) var payments: Int
+    package fileprivate(set) var minorUnits: Int128
 }
 
 /// The `DailyFigures` have not caught up in time.
@@ -40,7 +41,7 @@ extension LedgerStore {
             progress = try await read { [lastMark] in try $0.figuresProgress(upToMark: lastMark ?? .max) }
             lastMark = progress.countedThrough == nil ? nil : lastMark ?? progress.lastMark
         }
-        return try await read { (try $0.monthlySums(of: kind, in: times), .zero) }
+        return try await read { [links] in (try $0.monthlySums(of: kind, in: times, links.blindIndex), .zero) }
     }
 }
 
@@ -65,7 +66,9 @@ extension PostgresConnection {
         return (progress, try row.index(0, 0))
     }
 
-    fileprivate func monthlySums(of kind: EventKind, in times: Range<Int64>) throws -> [MonthlySum] {
+    fileprivate func monthlySums(of kind: EventKind, in times: Range<Int64>, _ blindIndex: BlindIndex) throws
+        -> [MonthlySum]
+    {
         try begin(.readOnlySnapshot)
         // It reads most of a small table, and compiling it would take longer than the sums.
         try execute("SET LOCAL enable_seqscan = on; SET LOCAL jit = off")
@@ -73,20 +76,32 @@ extension PostgresConnection {
         let rows = try query(
             """
             SELECT date_trunc('month', day AT TIME ZONE 'UTC') AT TIME ZONE 'UTC', currency, cause, measures,
-                sum(payments)::int8, sum(amount)::text
+                payments, \(StoredFigures.amountColumns)
             FROM daily_figures WHERE kind = $1 AND day >= $2 AND day < $3 AND payments <> 0
-            GROUP BY date_trunc('month', day AT TIME ZONE 'UTC'), currency, cause, measures
             """, [.text(kind.name), .timestamp(times.lowerBound), .timestamp(times.upperBound)])
         try rollBack()
         guard isWhole else { throw FiguresNotReady(staleDays: 0) }
-        return try rows.mapRows { row throws(PostgresError) in
-            guard let minorUnits = Int128(try rows.text(row, 5)) else {
-                throw PostgresError(.unexpectedResult, "a sum of amounts is no whole number")
-            }
-            return try MonthlySum(
-                month: rows.timestamp(row, 0), currency: rows.text(row, 1), cause: rows.text(row, 2),
-                measures: Measures(rawValue: rows.int4(row, 3)), payments: Int(rows.int8(row, 4)),
-                minorUnits: minorUnits)
+        struct Key: Hashable {
+            let month: Int64
+            let currency: String
+            let cause: String
+            let measures: Measures
         }
+        let figures = StoredFigures(connection: self, blindIndex: blindIndex)
+        var sums: [Key: MonthlySum] = [:]
+        for row in 0..<rows.rowCount {
+            let key = try Key(
+                month: rows.timestamp(row, 0), currency: rows.text(row, 1), cause: rows.text(row, 2),
+                measures: Measures(rawValue: rows.int4(row, 3)))
+            var sum =
+                sums[key]
+                ?? MonthlySum(
+                    month: key.month, currency: key.currency, cause: key.cause, measures: key.measures, payments: 0,
+                    minorUnits: 0)
+            sum.payments += Int(try rows.int8(row, 4))
+            sum.minorUnits += try figures.minorUnits(rows, row, 5)
+            sums[key] = sum
+        }
+        return Array(sums.values)
     }
 }

@@ -77,7 +77,9 @@ struct TopicForwarder: Sendable {
         guard let last = page.letters.last else { return false }
         try await publisher.publish(
             page.letters.map {
-                OutgoingRecord.deadLetter($0.letter, from: $0.partition, topic: topic)
+                OutgoingRecord.deadLetter(
+                    $0.letter, detail: $0.letter.detail(in: $0.partition, coordinator.sealer), from: $0.partition,
+                    topic: topic)
             })
         try await coordinator.deliveries.note(
             [.delivered(channel: channel, through: last.position)], deadlineMilliseconds: deadlineMilliseconds)

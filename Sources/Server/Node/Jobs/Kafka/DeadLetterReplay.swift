@@ -156,7 +156,7 @@ struct DeadLetterReplay {
             deadlineMilliseconds: Self.deadlineMilliseconds)
         do {
             for (index, item) in zip(indexes, try await coordinator.submit(submission).items) {
-                results[index].status = item.isDuplicate ? .duplicate : .accepted
+                results[index].status = item.isErased ? .erased : item.isDuplicate ? .duplicate : .accepted
             }
             return true
         } catch {

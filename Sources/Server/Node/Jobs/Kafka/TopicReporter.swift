@@ -27,7 +27,7 @@ struct TopicReporter {
             }
         }
         var results = Array(repeating: Self.unknownPayment, count: reports.count)
-        let limit = outcomes.contains(where: \.value.hasDetails) ? Coordinator.detailedReportsPerEntry : outcomes.count
+        let limit = outcomes.contains(where: \.value.mayAmend) ? Coordinator.detailedReportsPerEntry : outcomes.count
         try await commit(outcomes[...], atMost: limit, into: &results) { part throws(BackendError) in
             try await coordinator.payments.report(part, by: author).outcome.map(Self.result)
         }

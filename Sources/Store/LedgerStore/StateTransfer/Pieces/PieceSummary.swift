@@ -74,11 +74,12 @@ extension PostgresConnection {
         of piece: Piece, limit: Int? = nil, pace: Pace, _ take: (UnsafeRawBufferPointer) -> Void
     ) throws(PostgresError) -> Int {
         let (table, most) = (piece.table, limit?.description ?? "ALL")
+        let columns = table.columnList(inSchema: try LedgerSchema.foundVersion(self))
         let serverNanosecondsPerByte = 3
         var unpaidBytes = 0
         return try copyOut(
             """
-            COPY (SELECT \(table.columnList) FROM \(table.rawValue) WHERE \(piece.condition) ORDER BY \(table.order) \
+            COPY (SELECT \(columns) FROM \(table.rawValue) WHERE \(piece.condition) ORDER BY \(table.order) \
             LIMIT \(most)) TO STDOUT (FORMAT binary)
             """
         ) { row in

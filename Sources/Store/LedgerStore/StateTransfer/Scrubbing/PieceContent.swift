@@ -55,7 +55,8 @@ extension LedgerStore {
         _ piece: Piece, by rows: [UInt8], digest: String, at hold: ApplyHold, onlyAdds: Bool = false
     ) async throws -> Bool {
         try await scrubPool.run { connection in
-            let (table, columns) = (piece.table.rawValue, piece.table.columnList)
+            let table = piece.table.rawValue
+            let columns = piece.table.columnList(inSchema: try LedgerSchema.foundVersion(connection))
             try connection.begin()
             try connection.execute("LOCK TABLE \(table) IN EXCLUSIVE MODE")
             try connection.checkIndex(of: hold)

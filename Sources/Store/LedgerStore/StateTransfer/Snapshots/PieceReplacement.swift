@@ -101,7 +101,8 @@ struct PieceReplacement {
 
     private func insert(_ rows: [UInt8], as summary: PieceSummary) throws {
         let table = summary.piece.table
-        let statement = "COPY \(table.rawValue) (\(table.columnList)) FROM STDIN (FORMAT binary)"
+        let columns = table.columnList(inSchema: header.schemaVersion)
+        let statement = "COPY \(table.rawValue) (\(columns)) FROM STDIN (FORMAT binary)"
         let taken = try rows.withUnsafeBytes { (bytes: UnsafeRawBufferPointer) throws -> Int in
             var offset = 0
             return try connection.copyIn(

@@ -324,9 +324,10 @@ final class SnapshotExporter: Sendable {
         _ interrupter: PostgresInterrupter
     ) throws -> Int {
         var failure: (any Error)?
+        let columns = table.columnList(inSchema: try LedgerSchema.foundVersion(connection))
         do {
             return try connection.copyOut(
-                "COPY (SELECT \(table.columnList) FROM \(table.rawValue)) TO STDOUT (FORMAT binary)"
+                "COPY (SELECT \(columns) FROM \(table.rawValue)) TO STDOUT (FORMAT binary)"
             ) { bytes in
                 guard failure == nil else { return }
                 do {

@@ -281,8 +281,9 @@ final class TableReplacer {
                 // PostgreSQL refuses it for a partitioned table.
                 if partitions.all != nil { freeze = "" }
             }
+            let columns = table.columnList(inSchema: snapshot.header.schemaVersion)
             let taken = try connection.copyIn(
-                "COPY \(table.rawValue) (\(table.columnList)) FROM STDIN (FORMAT binary\(freeze))"
+                "COPY \(table.rawValue) (\(columns)) FROM STDIN (FORMAT binary\(freeze))"
             ) {
                 try stopIfAsked()
                 let block = try reader.next(of: table.section)

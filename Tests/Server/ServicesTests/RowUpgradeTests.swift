@@ -1,0 +1,88 @@
+import API
+import Basics
+import Coordinator
+import Detection
+import Ledger
+import LedgerStore
+import NodeFixture
+import Postgres
+import Raft
+import Security
+import Services
+import TestSupport
+import Testing
+
+@Suite(.timeLimit(.minutes(5))) struct `Rows from before the upgrade` {
+    private static let number = "4242424242424242"
+    private static let rules = """
+        {version: 2, rules: [{id: large, when: amount > 500 EUR, decision: review, reason: "{amount} is large"}]}
+        """
+
+    private func pay(_ node: SoloNode, _ number: Int) async throws -> ScoredDecision? {
+        let json = """
+            {"transaction_id":"\(ImportingShop.id(number))","user_id":"u\(number)","amount":"71\(number).17",\
+            "currency":"EUR","merchant":"Books","fields":{"card":"\(Self.number)","cvv":737}}
+            """
+        var payments = [try TransactionParser().parse(Array(json.utf8), nowMicroseconds: wallClockMicroseconds())]
+        try await node.coordinator.prepare(&payments, for: .live)
+        let submission = Submission(
+            subject: "shop", idempotencyKey: nil, transactions: payments, wantsDecisions: true,
+            deadlineMilliseconds: 60_000)
+        return try await node.coordinator.submit(submission).items[0].decision
+    }
+
+    private func plainValues(_ node: SoloNode) async throws -> Int64 {
+        try await node.settle()
+        return try await node.store.read { connection in
+            let row = try connection.query(
+                """
+                SELECT (SELECT count(*) FROM transactions WHERE reasons::text LIKE '%.17%')
+                    + (SELECT count(*) FROM alert_search WHERE amount BETWEEN 0 AND 99999 OR euros < 1e9)
+                    + (SELECT count(*) FROM outcomes WHERE code IS NOT NULL)
+                """)
+            return (try row.int8(0, 0), .zero)
+        }
+    }
+
+    @Test func `lose their unencrypted values and their card data, and read as before`() async throws {
+        let node = try SoloNode.leading()
+        defer { node.stop() }
+        let coordinator = node.coordinator
+        try await coordinator.change(VersionChange(to: .v0_5))
+        _ = try await coordinator.registry.change(.putRules(Self.rules, comment: "", expecting: nil), author: "ada")
+        for number in 0..<5 { _ = try await pay(node, number) }
+        let first = ImportingShop.id(0)
+        _ = try await coordinator.payments.report(
+            [OutcomeReport(id: first, outcome: .declined, code: "stolen")], by: "s")
+        let plain = try await plainValues(node)
+        #expect(plain == 11)
+        func payments() async throws -> [TransactionView] {
+            try await coordinator.payments.transactions(TransactionQuery(TransactionFilter())).records
+        }
+        let before = try await payments()
+
+        try await coordinator.change(VersionChange(to: .v0_6))
+        let job = RowUpgradeJob(JobContext(coordinator, rowsPerSecond: 20))
+        while try await coordinator.control().rowUpgrade != nil { _ = try await job.step() }
+
+        #expect(try await plainValues(node) == 0)
+        let after = try await payments()
+        #expect(after.map(\.decision) == before.map(\.decision) && after.last?.transaction.outcomeCode == "stolen")
+        for payment in after {
+            let fields = payment.transaction.fields.all
+            #expect(fields.map(\.name) == ["card"] && fields[0].value.hasPrefix("424242******4242~"))
+        }
+        var filter = AlertFilter()
+        filter.order = .expectedLoss
+        filter.minimumAmount = Amount(minorUnits: 713_00, currency: Currency("EUR")!)
+        #expect(try await node.store.alerts(filter, limit: 9).alerts.count == 2)
+
+        #expect(try await pay(node, 5)?.reasons.contains("715.17".utf8) == true)
+        #expect(try await plainValues(node) == 0)
+        var byCard = TransactionFilter()
+        byCard.detailKey = SharedDetail.card.searchKey(of: Self.number, node.blindIndex.field)
+        try await eventually { [byCard] in
+            (try? await node.store.transactions(byCard, limit: 9))?.transactions.count == 6
+        }
+    }
+}
