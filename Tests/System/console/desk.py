@@ -46,10 +46,10 @@ def card_test(merchant: str, device: str, ip: str, cards: int) -> list[Payment]:
 class Desk:
     """The console as an analyst uses it."""
 
-    def __init__(self, browser: Browser, url: str, token: str | None, first: str = "listbox") -> None:
-        """`first` is the role of an element on the first page."""
+    def __init__(self, browser: Browser, url: str, token: str | None, first: str = "listbox", query: str = "") -> None:
+        """`first` is the role of an element on the first page. `query` is that of the link of `redoubt console`."""
         self.url = f"{url}/console/"
-        self.page = browser.open(self.url)
+        self.page = browser.open(self.url + query)
         if token:
             self.page.until(lambda: self.page.find("textbox", "^token$"), "the login is there")
             self.page.write(token)

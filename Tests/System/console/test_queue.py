@@ -167,9 +167,9 @@ class QueueTests(LookTest):
         with subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, text=True) as console:
             try:
                 assert console.stdout
-                address = re.search(r"http://localhost:\d+", console.stdout.readline())
+                address = re.search(r"(http://localhost:\d+)/console/(\S+)", console.stdout.readline())
                 assert address
-                desk = self.watched(Desk(self.browser, address[0], token=None))
+                desk = self.watched(Desk(self.browser, address[1], token=None, query=address[2]))
                 desk.show("queue", merchant=merchant)
                 desk.page.see(f"{len(alerts)} alerts")
                 actions = self.decide(desk, len(alerts), self.kill_first_node)

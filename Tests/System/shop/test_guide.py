@@ -141,9 +141,8 @@ class Guide(ClusterTest):
         self.assertEqual(self.page.problems, [])
 
     def dismiss_in_console(self):
-        url = f"http://localhost:{self.moved_port('localhost')}/console/"
-        eventually("the console listens", lambda: listens(url))
-        console = self.browser.open(url)
+        link = eventually("the link", lambda: re.search(r"http://\S+", self.shell.run("cat .redoubt/console.log")))
+        console = self.browser.open(link[0])
         console.click("searchbox")
         console.write(self.orders[-1])
         console.press("Enter")

@@ -9,7 +9,8 @@ struct ConsoleCommand: AsyncParsableCommand {
         abstract: "Open the console on this machine.",
         discussion: """
             Serves the console on localhost until it is interrupted. It passes requests to a node with your token, and \
-            goes on with another node when that one fails. Every program on this machine can use the port.
+            goes on with another node when that one fails. Open the link that it prints: the port refuses \
+            everybody who lacks the secret in that link.
             """)
 
     @OptionGroup var cluster: ClusterOptions
@@ -24,8 +25,8 @@ struct ConsoleCommand: AsyncParsableCommand {
         do {
             let session: ConsoleSession = try await cluster.send(.consoleSession)
             let proxy = ConsoleProxy(client: cluster.client, nodes: cluster.endpoints, token: cluster.token)
-            try await proxy.run(port: port) { port in
-                let text = "The console for \(session.subject): http://localhost:\(port)/console/\nCtrl-C ends it.\n"
+            try await proxy.run(port: port) { secret in
+                let text = "The console for \(session.subject): \(secret.link)\nCtrl-C ends it.\n"
                 do { _ = try StandardOutput.offer(Array(text.utf8)) } catch { StandardError.line("\(error)") }
             }
         } catch let failure as AdministrationFailure {

@@ -8,7 +8,8 @@ import Synchronization
 
 /// Serves the console on this machine: passes each request to a live node, with a token of its own.
 ///
-/// A browser's connection carries one request, and the node's answer as it comes.
+/// A browser's connection carries one request, and the node's answer as it comes. Only a browser that has the
+/// `ConsoleSecret` is served.
 package final class ConsoleProxy: Sendable {
     private typealias Browser = NIOAsyncChannel<HTTPServerRequestPart, ByteBuffer>
 
@@ -54,8 +55,8 @@ package final class ConsoleProxy: Sendable {
     ///
     /// - Parameters:
     ///   - port: zero selects a free one.
-    ///   - onListening: gets the port once it accepts connections.
-    package func run(port: Int, onListening: @Sendable (Int) -> Void) async throws {
+    ///   - onListening: gets the port and its secret once it accepts connections.
+    package func run(port: Int, onListening: @Sendable (ConsoleSecret) -> Void) async throws {
         let server = try await ServerBootstrap(group: NIOSingletons.posixEventLoopGroup)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
             .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
@@ -70,20 +71,21 @@ package final class ConsoleProxy: Sendable {
                         wrappingChannelSynchronously: channel, configuration: .init(isOutboundHalfClosureEnabled: true))
                 }
             }
-        onListening(server.channel.localAddress?.port ?? port)
+        let secret = ConsoleSecret(port: server.channel.localAddress?.port ?? port)
+        onListening(secret)
         try await server.executeThenClose { browsers in
             try await withThrowingTaskGroup(of: Void.self) { group in
                 var count = 0
                 for try await browser in browsers {
                     if count == Self.maxConnections { _ = try await group.next() } else { count += 1 }
-                    group.addTask { await self.serve(browser) }
+                    group.addTask { await self.serve(browser, secret) }
                 }
                 group.cancelAll()
             }
         }
     }
 
-    private func serve(_ browser: Browser) async {
+    private func serve(_ browser: Browser, _ secret: ConsoleSecret) async {
         // After an error the connection is closed, and the browser tries again.
         try? await browser.executeThenClose { parts, answer in
             try await withThrowingTaskGroup(of: Void.self) { group in
@@ -103,7 +105,7 @@ package final class ConsoleProxy: Sendable {
                         guard let request else { return }
                         group.addTask {
                             defer { answer.finish() }
-                            try await self.respond(to: request, answer)
+                            try await self.respond(to: request, secret, answer)
                         }
                     }
                 }
@@ -112,9 +114,16 @@ package final class ConsoleProxy: Sendable {
         }
     }
 
-    private func respond(to request: Request, _ answer: NIOAsyncChannelOutboundWriter<ByteBuffer>) async throws {
+    private func respond(
+        to request: Request, _ secret: ConsoleSecret, _ answer: NIOAsyncChannelOutboundWriter<ByteBuffer>
+    ) async throws {
         if let fault = Self.fault(request.head) {
             return try await answer.write(Self.problem(403, "foreign-request", fault))
+        }
+        if secret.isInLink(of: request.head) { return try await answer.write(Self.redirect(setting: secret.cookie)) }
+        guard secret.isInCookie(of: request.head) else {
+            let detail = "open the whole link that `redoubt console` has printed. Its secret is new at each start"
+            return try await answer.write(Self.problem(403, "foreign-request", detail))
         }
         guard request.body.readableBytes <= Self.maxBodyBytes else {
             return try await answer.write(Self.problem(413, "too-large", "the body is larger than 8 MiB"))
@@ -180,6 +189,21 @@ package final class ConsoleProxy: Sendable {
     private static func isUnavailable(_ answer: ByteBuffer) -> Bool {
         answer.readableBytesView.starts(with: "HTTP/1.1 503 ".utf8)
             && String(buffer: answer).contains("\"urn:redoubt:problem:unavailable\"")
+    }
+
+    /// The answer to the link. It takes the secret out of the browser's address bar.
+    private static func redirect(setting cookie: String) -> ByteBuffer {
+        ByteBuffer(
+            string: """
+                HTTP/1.1 303 See Other\r
+                Location: \(ConsoleSecret.home)\r
+                Set-Cookie: \(cookie)\r
+                Content-Length: 0\r
+                Cache-Control: no-store\r
+                Connection: close\r
+                \r
+
+                """)
     }
 
     /// A whole answer, as nodes give it.
