@@ -85,6 +85,8 @@ package enum RecoveryText {
           1. Wipe the data directory and the database of every other member\(plan.voters.map { " (\(list($0.filter { $0 != plan.node })))" } ?? "").
           2. Start this node and its PostgreSQL, and check that it leads: redoubt cluster status
           3. Start the others, empty and with `cluster: { join: true }`, and admit them: redoubt cluster add
+          4. Repeat the last revocations, erasures and legal holds, which may be lost. A token whose revocation is lost
+             works again. To see those in force: redoubt token revocations
         Until they have joined, this node has the only copy. Its log goes on at a far higher index, in a new timeline.
         """
     }

@@ -31,21 +31,7 @@ struct LaterProtections {
             last = full.index
             break
         }
-        do {
-            for name in try plan.logNames(after: position, onDamage: { gap = "\($0)" }) {
-                do {
-                    let file = try plan.archive.logFile(named: name)
-                    if file.end.first > last + 1 { gap = gap ?? "it has a gap after entry \(last)" }
-                    try follow(file.entries.drop { $0.index.rawValue <= last })
-                    last = max(last, file.end.last)
-                } catch let error as BackupError where error.isDamage {
-                    gap = gap ?? "\(error)"
-                }
-            }
-            if plan.laterFulls.contains(where: { $0.index > last }) { gap = gap ?? "it ends with entry \(last)" }
-        } catch {
-            gap = "\(error)"
-        }
+        gap = plan.readLog(after: last, at: position) { try follow($0) }
     }
 
     var warnings: [String] {

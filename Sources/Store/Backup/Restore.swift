@@ -28,7 +28,7 @@ package struct RestoreReport: Codable, Equatable, Sendable {
     package let warnings: [String]
     /// The second node that had the full backup's digest, if one has answered.
     package let confirmedBy: UInt64?
-    /// What became of the legal holds and the retention that came after that entry.
+    /// What became of the legal holds, the retention and the revocations that came after that entry.
     package var later: [String] = []
 }
 
@@ -76,8 +76,11 @@ package final class Restore {
         }
         let later = isTest ? nil : LaterProtections(after: restore.state.privacy, at: restore.positionBefore, plan)
         let erasures = try LaterErasures(after: restore.state.control, plan, later, keys: keys)
+        let revocations =
+            isTest ? nil : LaterRevocations(after: restore.state.control.revocations, at: restore.positionBefore, plan)
         let time = restore.state.timeMicroseconds
         var warnings = plan.warnings + erasures.warnings + (later?.warnings ?? [])
+        warnings += revocations?.warnings ?? []
         if restore.needsConversion {
             warnings += Conversion.notices(for: restore.state)
             try restore.convert(progress)
@@ -93,6 +96,7 @@ package final class Restore {
             provenIndex: plan.recorded.index.rawValue, erasures: erasures.all.count,
             warnings: warnings, confirmedBy: plan.full.confirmedBy)
         if let later { report.later = try restore.repeatHolds(later) }
+        if let revocations { report.later += try restore.repeatRevocations(revocations) }
         return (report, restore.state, restore.term)
     }
 
@@ -214,6 +218,17 @@ package final class Restore {
         }
         try waitForDatabase()
         return later.notes(beside: state.privacy)
+    }
+
+    /// Returns the notes for the operator.
+    private func repeatRevocations(_ later: LaterRevocations) throws -> [String] {
+        for revocation in later.all {
+            let command = Command.change(
+                timeMicroseconds: state.timeMicroseconds, author: revocation.author, AccessChange.revoke(revocation))
+            try apply([LogEntry(index: state.applied.next, term: term, kind: .command, payload: command.encode())])
+        }
+        try waitForDatabase()
+        return later.notes
     }
 
     private func waitForDatabase(_ progress: (String) -> Void = { _ in }) throws {

@@ -91,7 +91,7 @@ public struct Revocations: Sendable, Equatable {
         return .changed
     }
 
-    mutating func removeEnded(at time: Int64) {
+    package mutating func removeEnded(at time: Int64) {
         guard firstEnd <= time else { return }
         entries.removeAll { $0.value.untilMicroseconds <= time }
         updateFirstEnd()
