@@ -39,7 +39,7 @@ def connect(shop: ShopCluster, node: int) -> closing[http.client.HTTPSConnection
 
 def allocations(shop: ShopCluster, node: int) -> float:
     with connect(shop, node) as connection:
-        connection.request("GET", "/metrics")
+        connection.request("GET", "/metrics", headers={"Authorization": f"Bearer {shop.environment['REDOUBT_TOKEN']}"})
         found = re.search(r"(?m)^redoubt_allocations (\S+)", connection.getresponse().read().decode())
     if not found or not float(found[1]):
         raise SystemExit(f"node {node} does not count its allocations")

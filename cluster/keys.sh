@@ -133,8 +133,12 @@ make_tokens() {
     printf 'Authorization: Bearer %s\n' "$(<"$keys/ingest.token")" | write_private "$keys/ingest.header"
 }
 
+# For /metrics at the clients' port.
+make_prometheus_token() { [[ -s $BASE/keys/prometheus.token ]] || mint prometheus viewer; }
+
+# mint NAME [ROLE]: the role is the name, unless it is given.
 mint() {
-    "$BINARY" token mint --subject "local-$1" --role "$1" --lifetime 3650d --key "$BASE/keys/token.secret" |
+    "$BINARY" token mint --subject "local-$1" --role "${2:-$1}" --lifetime 3650d --key "$BASE/keys/token.secret" |
         write_private "$BASE/keys/$1.token"
     [[ -s $BASE/keys/$1.token ]] || fail "no token could be made"
 }

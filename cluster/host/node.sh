@@ -180,6 +180,14 @@ write_host_environment() {
     } | write_private "$BASE/env"
 }
 
+# Prometheus's packages run it with a group of that name. Without the group only root can read the token.
+hand_token_to_prometheus() {
+    make_prometheus_token
+    getent group prometheus >/dev/null || return 0
+    chgrp prometheus "$KEYS/prometheus.token"
+    chmod 640 "$KEYS/prometheus.token"
+}
+
 # write_scrape_configuration MEMBERS: besides this host's node. The alerts need the job's name and the label node.
 write_scrape_configuration() {
     local member url
@@ -188,7 +196,8 @@ write_scrape_configuration() {
         echo "global: { scrape_interval: 10s, evaluation_interval: 10s }"
         echo "rule_files: [$(yaml_text "${BINARY%/bin/*}/share/redoubt/rules.yml")]"
         printf '%s\n' "scrape_configs:" "  - job_name: redoubt" "    scheme: https" \
-            "    tls_config: { ca_file: $(yaml_text "$KEYS/ca.crt") }" "    static_configs:"
+            "    tls_config: { ca_file: $(yaml_text "$KEYS/ca.crt") }" \
+            "    authorization: { credentials_file: $(yaml_text "$KEYS/prometheus.token") }" "    static_configs:"
         for member in $(printf '%s\n' "$NUMBER,,$(node_url)" "${1// /$'\n'}" | sort -t , -k 1,1 -nu); do
             url=${member##*,}
             [[ -z $url ]] || echo "      - { targets: [\"${url#https://}\"], labels: { node: \"${member%%,*}\" } }"

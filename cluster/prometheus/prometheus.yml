@@ -9,6 +9,7 @@ scrape_configs:
   - job_name: redoubt
     scheme: https
     tls_config: { ca_file: /etc/redoubt/ca.crt }
+    authorization: { credentials_file: /etc/redoubt/prometheus.token }
     static_configs:
       - targets: ["node-1:8443", "node-2:8443", "node-3:8443"]
     relabel_configs:

@@ -4362,13 +4362,15 @@ paths:
     get:
       tags: [health]
       operationId: metrics
-      summary: Returns metrics in the Prometheus text format 0.0.4.
-      security: []
+      summary: Returns metrics in the Prometheus text format 0.0.4. Role viewer.
+      description: The port of `gateway.health_listen` takes no token.
       responses:
         "200":
           description: Metrics.
           content:
             text/plain: { schema: { type: string } }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
   /openapi.yaml:
     get:
       tags: [health]
@@ -4637,7 +4639,7 @@ components:
             required: [status]
             properties:
               status: { enum: [live, not live, ready, not ready, leader, not leader] }
-              reason: { type: string }
+              reason: { type: string, description: "Only with a valid token, or at the port of `gateway.health_listen`." }
   schemas:
     ImportName: { type: string, pattern: "^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$" }
     Import:

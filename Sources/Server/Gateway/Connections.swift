@@ -8,13 +8,15 @@ final class Connection: Sendable {
     let channel: any Channel
     /// What requests for stored data get here; nil if they are served.
     let refusal: Problem?
+    let isAtHealthPort: Bool
     private let task = Mutex<Task<Void, Never>?>(nil)
     /// `busy`, or the beginning of its last use or rest on the monotonic clock.
     private let use = Atomic<Int64>(monotonicNanoseconds())
     private static let busy = Int64.max
 
-    fileprivate init(_ channel: any Channel, refusal: Problem?) {
+    fileprivate init(_ channel: any Channel, refusal: Problem?, isAtHealthPort: Bool) {
         self.channel = channel
+        self.isAtHealthPort = isAtHealthPort
         self.refusal = refusal
     }
 
@@ -51,17 +53,20 @@ final class Connection: Sendable {
 
 /// The open connections of a port. At the limit those that have been idle for longest make room for new ones.
 final class Connections: Sendable {
+    private static let onlyHealth = Problem(
+        .notFound, "this port has only health, metrics and the description of the API")
+
     /// An event for connections that are to close.
     struct RoomNeeded: Sendable {}
 
     private let limit: Int
-    private let refusal: Problem?
+    private let isHealthPort: Bool
     private let open = Mutex<[ObjectIdentifier: Connection]>([:])
 
-    /// - Parameter refusal: what requests for stored data get at this port; nil if they are served.
-    init(limit: Int, refusal: Problem? = nil) {
+    /// - Parameter isHealthPort: the port serves no stored data, and asks for no token.
+    init(limit: Int, isHealthPort: Bool = false) {
         self.limit = limit
-        self.refusal = refusal
+        self.isHealthPort = isHealthPort
     }
 
     var count: Int { open.withLock { $0.count } }
@@ -73,7 +78,8 @@ final class Connections: Sendable {
         let (connection, idle) = open.withLock { open in
             let idle = open.count < limit ? [] : Self.longestIdle(of: open.values, max(1, limit / 128))
             for connection in idle { open[ObjectIdentifier(connection)] = nil }
-            let connection = Connection(channel, refusal: refusal ?? (open.count < limit ? nil : allAreBusy))
+            let refusal = isHealthPort ? Self.onlyHealth : open.count < limit ? nil : allAreBusy
+            let connection = Connection(channel, refusal: refusal, isAtHealthPort: isHealthPort)
             open[ObjectIdentifier(connection)] = connection
             return (connection, idle)
         }

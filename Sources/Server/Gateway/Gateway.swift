@@ -42,10 +42,8 @@ public final class Gateway: Service {
             if let health = configuration.healthAddress {
                 ports.addTask { [self] in
                     // Probes and scrapes are few. They have a thread of their own, so that they never wait for clients.
-                    let refusal = Problem(
-                        .notFound, "this port has only health, metrics and the description of the API")
                     let listener = Listener(
-                        responder: responder, connections: Connections(limit: 256, refusal: refusal),
+                        responder: responder, connections: Connections(limit: 256, isHealthPort: true),
                         certificate: nil, eventLoops: 1, logger: logger)
                     try await listener.run(host: health.host, port: health.port)
                 }
@@ -76,7 +74,7 @@ public struct GatewayConfiguration: Sendable {
     public var certificateChainPath: String
     /// PEM.
     public var privateKeyPath: String
-    /// Another address for the routes that need no token, over plain HTTP; nil for none.
+    /// Another address for health checks and metrics, without a token and over plain HTTP; nil for none.
     public var healthAddress: (host: String, port: Int)?
 
     /// Threads for connections and their requests. Half of the cores are left for consensus and PostgreSQL.

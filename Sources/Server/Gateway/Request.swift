@@ -24,6 +24,8 @@ struct Request: Sendable {
     /// When the head arrived, on the monotonic clock.
     let startNanoseconds: Int64
 
+    /// Whether the request came to the port for health checks, which only probes and Prometheus may reach.
+    var isAtHealthPort = false
     /// Set before the route's handler runs, except for routes without authentication.
     var principal = Principal(subject: "", roles: [])
     var query = QueryParameters()

@@ -22,7 +22,7 @@ extension Route {
         "/models", "/models/compare", "/models/{id}", "/models/{id}/artifact",
         "/webhooks", "/webhooks/{name}", "/pipeline", "/revocations", "/keys", "/retention", "/erasures/{number}",
         "/cluster", "/cluster/digest/{index}", "/cluster/history", "/cluster/report", "/cluster/backup",
-        "/console/session", "/blocks/setting", "/imports", "/imports/{name}", "/report",
+        "/console/session", "/blocks/setting", "/imports", "/imports/{name}", "/report", "/metrics",
     ]
 
     /// What the audit log calls requests at a route; nil if it does not record them.

@@ -171,6 +171,7 @@ final class RequestHandler: ChannelDuplexHandler, RemovableChannelHandler {
     /// Admits or refuses a request before its body comes.
     private func begin(_ request: Request, _ context: ChannelHandlerContext, mayWait: Bool = true) {
         var request = request
+        request.isAtHealthPort = connection.isAtHealthPort
         do throws(Problem) {
             try responder.admit(&request, connection.refusal)
         } catch {

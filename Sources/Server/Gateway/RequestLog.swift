@@ -12,7 +12,7 @@ extension Logger {
 
     /// Names the route, not the path, which may name a customer.
     func answered(_ request: Request, status: Int) {
-        guard logLevel <= .debug, let route = request.route, route.access != .open else { return }
+        guard logLevel <= .debug, let route = request.route, !route.access.isAlwaysServed else { return }
         let microseconds = (monotonicNanoseconds() - request.startNanoseconds) / 1_000
         tracing(request).debug(
             "request answered",

@@ -90,7 +90,9 @@ final class Responder: Sendable {
         }
         // Simple health checks send none.
         let hosts = request.head.headers["host"].count
-        guard request.head.version != .http1_1 || hosts == 1 || hosts == 0 && request.route?.access == .open else {
+        guard
+            request.head.version != .http1_1 || hosts == 1 || hosts == 0 && request.route?.access.isAlwaysServed == true
+        else {
             throw Problem(.malformedRequest, "a request of HTTP/1.1 has one Host header")
         }
         guard let path = request.path else { throw Problem(.notFound, "there is nothing at this path") }
@@ -98,7 +100,8 @@ final class Responder: Sendable {
             let allowed = path.allowedMethods
             throw Problem(.methodNotAllowed, "only \(allowed) is allowed here", fields: [.allow: allowed])
         }
-        guard route.access != .open else { return }
+        if route.access == .monitoring, !request.isAtHealthPort { request.principal = try principal(request, .viewer) }
+        if route.access.isAlwaysServed { return }
         if let refusal { throw refusal }
         if route.access.needsToken {
             request.principal = try principal(request, route.access)
@@ -142,7 +145,7 @@ final class Responder: Sendable {
 
     private func reply(to request: Request) async throws -> Reply {
         guard let route = request.route else { preconditionFailure("a request without a route is not admitted") }
-        guard route.access != .open else { return try await route.handler(self, request) }
+        if route.access.isAlwaysServed { return try await route.handler(self, request) }
         let inFlight = requestsInFlight.wrappingAdd(1, ordering: .relaxed).newValue
         defer { requestsInFlight.wrappingSubtract(1, ordering: .relaxed) }
         guard inFlight <= configuration.maxRequestsInFlight else {

@@ -9,6 +9,8 @@ import Security
 enum RouteAccess: Sendable, Equatable {
     /// Everybody, at the port for health checks too, even while the node is overloaded. Exposes no stored data.
     case open
+    /// Like `open`, but the port for clients takes the role viewer, because the answer shows how the rules decide.
+    case monitoring
     /// Everybody at the port for clients. The query is ignored.
     case visitor
     /// Everybody with a valid token.
@@ -24,6 +26,8 @@ enum RouteAccess: Sendable, Equatable {
     static let `operator` = RouteAccess.role(.operator)
 
     var needsToken: Bool { self != .open && self != .visitor }
+    /// Whether the route is served at both ports, and exempt from the limits of load and rate.
+    var isAlwaysServed: Bool { self == .open || self == .monitoring }
 }
 
 /// One method at one path.

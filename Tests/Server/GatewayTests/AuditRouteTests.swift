@@ -48,7 +48,7 @@ struct AuditRouteTests {
         try await TestGateway.run(on: .own) { gateway in
             for route in Gateway.routes {
                 let parts = route.split(separator: " ").map(String.init)
-                let isOpen = ["/health", "/metrics", "/openapi", "/console"].contains { parts[1].hasPrefix($0) }
+                let isOpen = ["/health", "/openapi", "/console"].contains { parts[1].hasPrefix($0) }
                 let isPayment = RoleTests.ingest.contains(route)
                 let isImpersonal = parts[0] == "GET" && isOpen || Gateway.impersonalRoutes.contains(route)
                 let response = try await gateway.request(parts[0], parts[1].replacing(/\{\w+\}/, with: "1"))

@@ -154,7 +154,7 @@ struct LabelTests {
     func metrics() async throws {
         try await withPayment { gateway in
             _ = try await labels(gateway, [#"{"transaction_id":"\#(Self.id)","label":"fraud"}"#, "x"])
-            let text = try await gateway.request("GET", "/metrics", token: .none).text
+            let text = try await gateway.request("GET", "/metrics").text
             #expect(text.contains(#"redoubt_labels_total{outcome="accepted",verdict="fraud"} 1"#))
             #expect(text.contains(#"redoubt_labels_total{outcome="invalid",verdict="none"} 1"#))
         }

@@ -94,7 +94,7 @@ struct ModelRouteTests {
             try await gateway.send("PUT", "/lists/l", #"{"kind":"device","entries":["a","b"]}"#)
             try await gateway.pay(["amount": "200"])
             _ = try await gateway.get("/rules")
-            let text = try await gateway.request("GET", "/metrics", token: .none).text
+            let text = try await gateway.request("GET", "/metrics").text
             for line in [
                 "redoubt_rules_version 1", #"redoubt_rule_hits{mode="live",rule="large"} 1"#, "redoubt_models 2",
                 #"redoubt_model_state{model="\#(active)",state="active"} 1"#,
@@ -105,7 +105,7 @@ struct ModelRouteTests {
             }
             try await gateway.send("POST", "/models/\(shadow)/activate")
             _ = try await gateway.get("/models")
-            let later = try await gateway.request("GET", "/metrics", token: .none).text
+            let later = try await gateway.request("GET", "/metrics").text
             #expect(later.contains(#"redoubt_model_state{model="\#(active)",state="active"} 0"#))
             #expect(later.contains(#"redoubt_model_state{model="\#(active)",state="stored"} 1"#))
         }

@@ -55,10 +55,12 @@ struct PersonalRouteTests {
         var answers: [Answer] = []
         for route in Gateway.routes where route.hasPrefix("GET ") && !RoleTests.everybody.contains(route) {
             let path = String(route.dropFirst(4))
+            // The metrics ignore a query.
+            let searches = path == "/metrics" ? [] : queries
             let targets =
                 path.contains("{")
                 ? (ids + [Self.payee, "Grace%20Hopper", "sender-7", "1"]).map { path.replacing(/\{\w+\}/, with: $0) }
-                : [path] + queries.map { "\(path)?\($0)" }
+                : [path] + searches.map { "\(path)?\($0)" }
             for target in targets where path != "/alerts/stream" {
                 let response = try await client.request(
                     HTTPSRequest("GET", target, token: token), to: HTTPSEndpoint(host: "127.0.0.1", port: gateway.port),

@@ -37,7 +37,7 @@ struct ReadTests {
             }
             // A scrape must not wait for other nodes.
             let before = gateway.node.readsOfLeader
-            #expect(try await gateway.request("GET", "/metrics", token: .none).text.contains("redoubt_lists 1"))
+            #expect(try await gateway.request("GET", "/metrics").text.contains("redoubt_lists 1"))
             #expect(gateway.node.readsOfLeader == before)
         }
     }

@@ -10,7 +10,7 @@ struct RoleTests {
     static let everybody: Set = [
         "GET /console", "GET /console/", "GET /console/{file}", "POST /console/session", "DELETE /console/session",
         "GET /console/sign-on", "GET /console/{folder}/{file}",
-        "GET /health/live", "GET /health/ready", "GET /health/leader", "GET /metrics", "GET /openapi.yaml",
+        "GET /health/live", "GET /health/ready", "GET /health/leader", "GET /openapi.yaml",
     ]
     private static let anyRole: Set = ["GET /console/session"]
     static let ingest: Set = [
@@ -28,7 +28,7 @@ struct RoleTests {
         "GET /rules", "GET /rules/history", "POST /rules/validate", "GET /rules/backtest", "GET /rules/backtest/{id}",
         "GET /rules/backtest/{id}/payments",
         "GET /lists", "GET /models", "GET /models/compare", "GET /models/{id}",
-        "GET /rules/vocabulary", "GET /models/{id}/artifact", "GET /cluster", "GET /counters",
+        "GET /rules/vocabulary", "GET /models/{id}/artifact", "GET /cluster", "GET /counters", "GET /metrics",
     ]
     private static let analyst: Set = [
         // A viewer gets this only for a merchant that is known to be a shop, which `ViewerTests` checks.

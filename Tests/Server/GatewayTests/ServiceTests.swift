@@ -11,7 +11,7 @@ import Testing
 
 @Suite("What is open to everyone, and what no one gets past", .serialized)
 struct ServiceTests {
-    @Test("Health is 200 or 503 with a word why, to GET and HEAD, without a token")
+    @Test("Health is 200 or 503, to GET and HEAD, without a token. Only a valid token gets the reason")
     func health() async throws {
         try await TestGateway.run { gateway in
             let ready = try await gateway.request("GET", "/health/ready", token: .none)
@@ -20,7 +20,11 @@ struct ServiceTests {
             gateway.backend.state.withLock {
                 $0.health = NodeHealth(isLeader: false, reasonNotReady: "no \"quorum\"")
             }
-            let unready = try await gateway.request("GET", "/health/ready", token: .none)
+            for token in [TestGateway.Token.none, .text("forged")] {
+                let stranger = try await gateway.request("GET", "/health/ready", token: token)
+                #expect(stranger.status == 503 && stranger.text == #"{"status":"not ready"}"#)
+            }
+            let unready = try await gateway.request("GET", "/health/ready", token: .roles([.ingest]))
             #expect(unready.status == 503)
             #expect(unready.text == #"{"status":"not ready","reason":"no \"quorum\""}"#)
             #expect(try await gateway.request("GET", "/health/live", token: .none).status == 200)
@@ -60,15 +64,16 @@ struct ServiceTests {
             // Different roles, different tokens: two of the same second would be the same.
             _ = try await gateway.post(TestGateway.document(), token: .roles([.ingest]))
             _ = try await gateway.post("{", token: .operator)
+            let viewer = try await gateway.material.token([.viewer])
             let name = "redoubt_http_request_duration_seconds_count"
             let expected = [
                 "\(name){route=\"/transactions\",status=\"202\"} 1",
                 "\(name){route=\"/transactions\",status=\"400\"} 1",
-                "redoubt_verified_tokens_cached 2",
+                "redoubt_verified_tokens_cached 3",
             ]
             // A request is counted after its response has left, which may be after curl has ended.
             try await eventually("\(expected)") {
-                let response = try await gateway.request("GET", "/metrics", token: .none)
+                let response = try await gateway.request("GET", "/metrics", token: .text(viewer))
                 #expect(response.headers["content-type"] == "text/plain; version=0.0.4; charset=utf-8")
                 return expected.allSatisfy(response.text.contains)
             }

@@ -99,6 +99,8 @@ struct StrangerTests {
             async let first = gateway.post(TestGateway.document())
             try await gateway.waitUntilHeld()
             #expect(try await gateway.request("GET", "/health/live", token: .none).status == 200)
+            #expect(try await gateway.request("GET", "/metrics", token: .roles([.viewer])).status == 200)
+            #expect(try await gateway.request("GET", "/metrics", token: .none).status == 401)
             let second = try await gateway.post(TestGateway.document())
             #expect(second.status == 429)
             #expect(second.headers["connection"] == "close")
@@ -155,6 +157,18 @@ struct StrangerTests {
                     port,
                     "GET \(path) HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer \(token)\r\nConnection: close\r\n\r\n")
                 #expect(answer.hasPrefix("HTTP/1.1 \(status) "), "\(path): \(answer.prefix(100))")
+            }
+        }
+    }
+
+    @Test("Only the health port gives metrics and the reason of a failed check without a token")
+    func healthPortTakesNoToken() async throws {
+        try await withHealthPort { gateway, port in
+            gateway.backend.state.withLock { $0.health = NodeHealth(isLeader: false, reasonNotReady: "no quorum") }
+            for (path, text) in [("/metrics", "redoubt_http_connections"), ("/health/ready", "no quorum")] {
+                let toProbe = try await exchange(port, "GET \(path) HTTP/1.1\r\nConnection: close\r\n\r\n")
+                let toStranger = try await gateway.request("GET", path, token: .none).text
+                #expect(toProbe.contains(text) && !toStranger.contains(text))
             }
         }
     }

@@ -116,7 +116,7 @@ struct TestGateway {
 
     /// The value of a metric without labels.
     func metric(_ name: String) async throws -> Int? {
-        let lines = try await request("GET", "/metrics", token: .none).text.split(separator: "\n")
+        let lines = try await request("GET", "/metrics").text.split(separator: "\n")
         return lines.first { $0.hasPrefix("\(name) ") }.flatMap { Int($0.dropFirst(name.count + 1)) }
     }
 
