@@ -1,5 +1,6 @@
 // A supervisor's pages.
 
+import { access } from './access.js'
 import { approvals } from './approvals.js'
 import { audit } from './audit.js'
 import { backups } from './backups.js'
@@ -14,6 +15,7 @@ const parts = [
   ['approvals', 'Approvals', approvals],
   ['chargebacks', 'Chargebacks', chargebacks],
   ['privacy', 'Customer data', privacy],
+  ['access', 'Access', access],
   ['audit', 'Audit log', audit],
   ['backups', 'Backups', backups],
 ]

@@ -96,8 +96,32 @@ public struct RevocationCollection: Codable, Equatable, Sendable {
         }
     }
 
+    /// A subject that has used the cluster with these roles.
+    public struct Subject: Codable, Equatable, Sendable {
+        public var subject: String
+        public var roles: [String]
+        public var lastUsedAt: String
+        /// Whether a revocation of the subject covers all tokens that it has used with these roles.
+        public var revoked: Bool
+
+        public init(subject: String, roles: [String], lastUsedAt: String, revoked: Bool) {
+            self.subject = subject
+            self.roles = roles
+            self.lastUsedAt = lastUsedAt
+            self.revoked = revoked
+        }
+    }
+
     /// Oldest first.
     public var revocations: [Entry]
+    /// The latest use first. Nil from a node of version 0.5.
+    public var subjects: [Subject]?
+    /// The number of entries that `subjects` has lost to make room; nil for none.
+    public var droppedSubjects: UInt64?
 
-    public init(revocations: [Entry]) { self.revocations = revocations }
+    public init(revocations: [Entry], subjects: [Subject], droppedSubjects: UInt64?) {
+        self.revocations = revocations
+        self.subjects = subjects
+        self.droppedSubjects = droppedSubjects
+    }
 }

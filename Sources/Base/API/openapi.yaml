@@ -3019,12 +3019,12 @@ paths:
     get:
       tags: [access]
       operationId: listRevocations
-      summary: Lists what is revoked. Role operator.
+      summary: Lists what is revoked, and who has used the cluster. Role supervisor.
       parameters:
         - $ref: "#/components/parameters/Consistency"
       responses:
         "200":
-          description: Oldest first.
+          description: The revocations and the subjects.
           content:
             application/json:
               schema:
@@ -3032,6 +3032,7 @@ paths:
                 required: [revocations]
                 properties:
                   revocations:
+                    description: Oldest first.
                     type: array
                     items:
                       type: object
@@ -3043,6 +3044,18 @@ paths:
                         revoked_at: { type: string, format: date-time }
                         until: { type: string, format: date-time }
                         reason: { type: string }
+                  subjects:
+                    description: One entry for each subject and set of roles, the latest use first. At most 10,000.
+                    type: array
+                    items:
+                      type: object
+                      required: [subject, roles, last_used_at, revoked]
+                      properties:
+                        subject: { type: string }
+                        roles: { type: array, items: { enum: [ingest, viewer, analyst, supervisor, operator] } }
+                        last_used_at: { type: string, format: date-time, description: A use at another node can take five minutes to show. }
+                        revoked: { type: boolean, description: Whether a revocation of the subject covers all tokens that it has used with these roles. }
+                  dropped_subjects: { type: integer, description: How many entries have made room for newer ones. Absent if none has. }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
         "422": { $ref: "#/components/responses/Problem" }

@@ -37,6 +37,7 @@
 #embed FILE(../../../console/lib/statistics.js)
 #embed FILE(../../../console/lib/trial.js)
 #embed FILE(../../../console/lib/verdict.js)
+#embed FILE(../../../console/pages/access.js)
 #embed FILE(../../../console/pages/approvals.js)
 #embed FILE(../../../console/pages/audit.js)
 #embed FILE(../../../console/pages/backtest.js)

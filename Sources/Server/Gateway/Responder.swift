@@ -187,6 +187,7 @@ final class Responder: Sendable {
         }
         // After the verifier's cache, so a revocation counts for cached tokens too.
         if services.access.isRevoked(principal) { throw .unauthorized(Self.revokedDetail, isTokenInvalid: true) }
+        services.access.tokenUses.record(principal)
         return principal
     }
 

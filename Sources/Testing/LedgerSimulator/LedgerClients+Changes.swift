@@ -90,6 +90,10 @@ extension AccessChange: SimulatedChange {
     }
 }
 
+extension TokenUseReport: SimulatedChange {
+    static var operations: [LedgerClients.Operation] { [operation { clients, _ in Self([clients.tokenUse()]) }] }
+}
+
 extension KeyChange: SimulatedChange {
     static var operations: [LedgerClients.Operation] { [operation(weight: 4) { $0.keyChange($1.sequencer.state, $1) }] }
 }
@@ -192,6 +196,13 @@ extension LedgerClients {
         let target = Revocation.Target(.subject, random.pick(["eve", "mallory"]))
         return random.chance(percent: 60)
             ? .revoke(Revocation(target, author: "ada", timeMicroseconds: world.time.now)) : .lift(target)
+    }
+
+    /// The node's clock may be behind or ahead.
+    fileprivate func tokenUse() -> TokenUse {
+        let holder = TokenUse.Holder(subject: random.pick(["ada", "eve"]), roles: [random.pick(AccessRole.allCases)])
+        return TokenUse(
+            holder, timeMicroseconds: world.time.now + random.pick([-SimulatedTime.day, 0, SimulatedTime.day]))
     }
 
     private static func rules(limit: Int) -> String {

@@ -46,7 +46,7 @@ struct RoleTests {
     private static let supervisor: Set = [
         "POST /rules/suggestions", "DELETE /rules/suggestions", "POST /rules/suggestions/shadow",
         "PUT /blocks/setting", "POST /placeholders", "DELETE /blocks/{id}",
-        "GET /audit", "POST /labels/preview", "GET /cluster/backup",
+        "GET /audit", "GET /revocations", "POST /labels/preview", "GET /cluster/backup",
         "PUT /rates",
         "PUT /alerts/budget", "PUT /observing", "PUT /rules", "POST /rules/rollback", "POST /rules/backtest",
         "DELETE /rules/backtest/{id}",
@@ -62,7 +62,7 @@ struct RoleTests {
     private static let `operator`: Set = [
         "PUT /approvals/setting", "POST /approvals/{id}/emergency", "POST /import", "POST /import/matches",
         "GET /imports", "GET /imports/{name}", "DELETE /imports/{name}",
-        "GET /revocations", "POST /revocations", "DELETE /revocations/tokens/{id}",
+        "POST /revocations", "DELETE /revocations/tokens/{id}",
         "DELETE /revocations/subjects/{name}",
         "GET /webhooks", "GET /webhooks/{name}", "PUT /webhooks/{name}", "DELETE /webhooks/{name}",
         "POST /webhooks/{name}/test", "POST /webhooks/{name}/replay",

@@ -87,7 +87,7 @@ import Testing
     func replicatedState(version: ClusterVersion) throws {
         let known: [ClusterVersion: String] = [
             .v0_5: "10706361b35e0c60",
-            .v0_6: "bfe58944485d8eec",
+            .v0_6: "5f96d7cf94134556",
         ]
         let bytes = try state(version).encode()
         #expect(Int(bytes[0]) == version.version(of: .state))
@@ -187,7 +187,7 @@ import Testing
     func governed(version: ClusterVersion) throws {
         let known: [ClusterVersion: String] = [
             .v0_5: "ae902d11bb9ccb2c",
-            .v0_6: "626ba3222ecbab6e",
+            .v0_6: "81dda7668a81ccf2",
         ]
         let (entries, state) = try governance(version)
         #expect(text(entries) == "15f65dbc3fcbc147")

@@ -100,6 +100,7 @@ class SafetyTests(ConsoleTest):
             for place in (f"payments/{alert}", f"payments/{other}", "lists", f"lists/{kept}", "rules", "rules/text"):
                 self.check_text(desk, name, place)
             self.check_text(desk, name, "supervision/budget")
+            self.check_text(desk, name, "supervision/access")
             for key in ("l", "b"):
                 desk.show(f"payments/{alert}")
                 desk.page.until(

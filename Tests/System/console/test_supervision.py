@@ -123,6 +123,29 @@ class SupervisionTests(LookTest):
         self.assertEqual(self.saved("^save it$", "erasure-*.json")["requested_by"], "sue")
         self.assertEqual(self.nodes.request("GET", f"/transactions/{paid}", None, {}, 1)[0], 404)
 
+    def test_an_operator_sees_who_has_used_the_cluster_and_revokes_a_subject(self) -> None:
+        subject = f"leaver-{RUN}"
+        headers = {"Authorization": f"Bearer {self.nodes.token(subject, 'ingest')}"}
+
+        def status() -> int:
+            return self.nodes.request("GET", "/console/session", None, headers)[0]
+
+        self.assertEqual(status(), 200)
+        self.desk.show("supervision/access")
+        self.page.see(subject, "ingest", "An operator can revoke")
+        self.assertFalse(self.page.find("button", "^revoke"))
+        operator = self.log_in("olga", "operator")
+        operator.show("supervision/access")
+        operator.page.click("button", f"^revoke {subject}")
+        operator.page.see("get no decision")
+        operator.page.click("button", "^revoke$")
+        operator.page.see("are revoked", "all before")
+        self.assertEqual(status(), 401)
+        self.look(operator.page, "supervision-access")
+        operator.page.click("button", f"^lift {subject}")
+        operator.page.click("button", "^lift$")
+        operator.page.until(lambda: status() == 200, "the token works again")
+
     def test_missing_backups_are_named_and_analysts_stay_out(self) -> None:
         self.desk.show("supervision/backups")
         self.page.see("no target for backups")

@@ -233,6 +233,8 @@ class Repetitions(ClusterTest):
 
     def state(self):
         views = {path: self.nodes.ask("GET", path) for path in VIEWS.split()}
+        # Each request changes the last use of its token.
+        del views["/revocations"]["subjects"]
         return views | {"members": self.nodes.ask("GET", "/cluster")["membership"]}
 
     def test_every_change_takes_effect_once_and_gets_its_first_answer(self):

@@ -60,7 +60,8 @@ struct TokenRevokeCommand: AdministrationCommand {
 }
 
 struct TokenRevocationsCommand: AdministrationCommand {
-    static let configuration = CommandConfiguration(commandName: "revocations", abstract: "Show what is revoked.")
+    static let configuration = CommandConfiguration(
+        commandName: "revocations", abstract: "Show who has used the cluster, and what is revoked.")
 
     @OptionGroup var administration: AdministrationOptions
 
@@ -95,7 +96,18 @@ struct TokenLiftCommand: AdministrationCommand {
 // MARK: - Results
 
 extension RevocationCollection: CommandResult {
-    package var text: String {
+    package var text: String { [subjectsText, revocationsText].compactMap(\.self).joined(separator: "\n\n") }
+
+    private var subjectsText: String? {
+        guard let subjects, !subjects.isEmpty else { return nil }
+        let table = TextTable.text(
+            ["SUBJECT", "ROLES", "LAST USE", "STATE"],
+            subjects.map { [$0.subject, $0.roles.joined(separator: ","), $0.lastUsedAt, $0.revoked ? "revoked" : nil] })
+        return table
+            + (droppedSubjects.map { "\nEntries that were unused for longer, and have made room: \($0)." } ?? "")
+    }
+
+    private var revocationsText: String {
         guard !revocations.isEmpty else { return "Nothing is revoked." }
         return TextTable.text(
             ["TOKEN", "SUBJECT", "REVOKED", "BY", "UNTIL", "REASON"],

@@ -24,7 +24,7 @@ extension Route {
         Route(.POST, "/approvals/{id}/emergency", .operator, body: .json(8192)) {
             try await $0.closeApproval(.emergency, $1)
         },
-        Route(.GET, "/revocations", .operator, query: ["consistency"]) { try await $0.revocations($1) },
+        Route(.GET, "/revocations", .supervisor, query: ["consistency"]) { try await $0.revocations($1) },
         Route(.POST, "/revocations", .operator, body: .json(64 << 10)) { try await $0.revoke($1) },
         Route(.DELETE, "/revocations/tokens/{id}", .operator) { try await $0.liftRevocation(.token, $1) },
         Route(.DELETE, "/revocations/subjects/{name}", .operator) { try await $0.liftRevocation(.subject, $1) },
@@ -103,16 +103,7 @@ extension Request {
 /// Routes that revoke tokens.
 extension Responder {
     func revocations(_ request: Request) async throws -> Reply {
-        let all = try await services.access.revocations(consistency: try request.query.consistency()).all
-        let entries = all.map { entry in
-            let isToken = entry.target.kind == .token
-            return RevocationCollection.Entry(
-                tokenID: isToken ? entry.target.name : nil, subject: isToken ? entry.holder : entry.target.name,
-                revokedBy: entry.author, revokedAt: RFC3339.text(entry.timeMicroseconds),
-                until: entry.untilMicroseconds == .max ? nil : RFC3339.text(entry.untilMicroseconds),
-                reason: entry.reason.isEmpty ? nil : entry.reason)
-        }
-        return try .json(RevocationCollection(revocations: entries))
+        try .json(try await services.access.revocations(consistency: try request.query.consistency()))
     }
 
     func revoke(_ request: Request) async throws -> Reply {

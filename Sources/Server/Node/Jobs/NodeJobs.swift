@@ -42,7 +42,8 @@ struct NodeJobs: NodePart {
             ]),
             backend.scheduler,
             backend.streams,
-            AuditEnd(audit: backend.recorder),
+            Job(loops: [{ await core.access.tokenUses.keepReporting() }]),
+            GatewayEnd(audit: backend.recorder, tokenUses: core.access.tokenUses),
             backend.sending,
         ]
         return jobs.compactMap { $0 }
@@ -58,12 +59,15 @@ struct NodeJobs: NodePart {
     }
 }
 
-/// Saves the audit records that are left when the gateway has ended.
-private struct AuditEnd: Service {
+/// Saves the audit records and the uses of tokens that are left when the gateway has ended.
+private struct GatewayEnd: Service {
     let audit: AuditRecorder
+    let tokenUses: TokenUseRecorder
 
     func run() async {
         try? await gracefulShutdown()
+        async let reported: Void = tokenUses.reportBeforeStop()
         await audit.close()
+        await reported
     }
 }

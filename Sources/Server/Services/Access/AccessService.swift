@@ -9,13 +9,17 @@ package import RaftLog
 public import Security
 import Synchronization
 
-/// Revocations of tokens, and four eyes.
+/// The uses and revocations of tokens, and four eyes.
 public final class AccessService: LedgerService {
     let coordinator: Coordinator
+    package let tokenUses: TokenUseRecorder
     /// From the part of the log that this node had at its start and has not applied again yet.
     private let recalled = Mutex<(revocations: Revocations, index: LogIndex, term: Term)?>(nil)
 
-    package init(_ coordinator: Coordinator) { self.coordinator = coordinator }
+    package init(_ coordinator: Coordinator) {
+        self.coordinator = coordinator
+        tokenUses = TokenUseRecorder(coordinator)
+    }
 
     /// Lets the revocations in these entries count before they are applied. A node applies what follows its checkpoint
     /// only once it hears a leader, and must not accept meanwhile what it has refused before its start.
@@ -43,8 +47,10 @@ public final class AccessService: LedgerService {
         return isRecalled || coordinator.known { $0.revocations.covers(principal) }
     }
 
-    public func revocations(consistency: ReadConsistency) async throws(BackendError) -> Revocations {
-        try await coordinator.control(consistency).revocations
+    /// Returns what is revoked, and who has used the cluster.
+    public func revocations(consistency: ReadConsistency) async throws(BackendError) -> RevocationCollection {
+        let state = try await coordinator.control(consistency)
+        return RevocationCollection(state.revocations, tokenUses.addingUnreported(to: state.tokenUses))
     }
 
     /// Returns once the change is committed on a majority and counts at this node. It is safe to repeat.

@@ -66,8 +66,13 @@ public struct Revocations: Sendable, Equatable {
     public func covers(_ principal: Principal) -> Bool {
         guard !entries.isEmpty else { return false }
         if entries.keys.contains(Revocation.Target(.token, principal.tokenID)) { return true }
-        guard let time = entries[Revocation.Target(.subject, principal.subject)]?.timeMicroseconds else { return false }
-        return (principal.issuedAtSeconds ?? .min) <= time / Self.secondMicroseconds
+        return covers(subject: principal.subject, issuedAtSeconds: principal.issuedAtSeconds ?? .min)
+    }
+
+    /// Whether a revocation of the subject covers a token of that time.
+    public func covers(subject: String, issuedAtSeconds: Int64) -> Bool {
+        guard let time = entries[Revocation.Target(.subject, subject)]?.timeMicroseconds else { return false }
+        return issuedAtSeconds <= time / Self.secondMicroseconds
     }
 
     /// A second revocation of the same target never covers less than the first.

@@ -12,7 +12,7 @@ public struct ControlState: Sendable, Equatable {
         RegistryChange.self, AccessChange.self, KeyChange.self, PrivacyChange.self, PurgeChange.self, StreamChange.self,
         ChangeList<DeliveryChange>.self, ChangeList<BackupNote>.self, TrainingNote.self, VersionChange.self,
         CounterFill.self, BlockSetting.self, RecordSweep.self, RecallStep.self, ShardVote.self, ImportDeletion.self,
-        RebuildStep.self, JobBookmark.self,
+        RebuildStep.self, JobBookmark.self, TokenUseReport.self,
     ]
 
     /// The version whose formats and computations all nodes use.
@@ -38,6 +38,7 @@ public struct ControlState: Sendable, Equatable {
     /// They are kept up to date while the registry has an alert limit.
     public internal(set) var budgets = AlertBudgets()
     public internal(set) var revocations = Revocations()
+    public internal(set) var tokenUses = TokenUses()
     public internal(set) var approvals = Approvals()
     public internal(set) var analystsMayBlock = false
     /// The end of the audit log.
@@ -92,6 +93,7 @@ public struct ControlState: Sendable, Equatable {
             Part(
                 since: .v0_6, encode: { $0.registry.encodeRateHistory(into: &$1) },
                 decode: { try $0.registry.decodeRateHistory(from: &$1) }),
+            Part(\.tokenUses, since: .v0_6),
         ]
     }
 
