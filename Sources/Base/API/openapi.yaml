@@ -3019,12 +3019,12 @@ paths:
     get:
       tags: [access]
       operationId: listRevocations
-      summary: Lists what is revoked. Role operator.
+      summary: Lists what is revoked, and who has used the cluster. Role supervisor.
       parameters:
         - $ref: "#/components/parameters/Consistency"
       responses:
         "200":
-          description: Oldest first.
+          description: The revocations and the subjects.
           content:
             application/json:
               schema:
@@ -3032,6 +3032,7 @@ paths:
                 required: [revocations]
                 properties:
                   revocations:
+                    description: Oldest first.
                     type: array
                     items:
                       type: object
@@ -3043,6 +3044,18 @@ paths:
                         revoked_at: { type: string, format: date-time }
                         until: { type: string, format: date-time }
                         reason: { type: string }
+                  subjects:
+                    description: One entry for each subject and set of roles, the latest use first. At most 10,000.
+                    type: array
+                    items:
+                      type: object
+                      required: [subject, roles, last_used_at, revoked]
+                      properties:
+                        subject: { type: string }
+                        roles: { type: array, items: { enum: [ingest, viewer, analyst, supervisor, operator] } }
+                        last_used_at: { type: string, format: date-time, description: A use at another node can take five minutes to show. }
+                        revoked: { type: boolean, description: Whether a revocation of the subject covers all tokens that it has used with these roles. }
+                  dropped_subjects: { type: integer, description: How many entries have made room for newer ones. Absent if none has. }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
         "422": { $ref: "#/components/responses/Problem" }
@@ -4362,13 +4375,15 @@ paths:
     get:
       tags: [health]
       operationId: metrics
-      summary: Returns metrics in the Prometheus text format 0.0.4.
-      security: []
+      summary: Returns metrics in the Prometheus text format 0.0.4. Role viewer.
+      description: The port of `gateway.health_listen` takes no token.
       responses:
         "200":
           description: Metrics.
           content:
             text/plain: { schema: { type: string } }
+        "401": { $ref: "#/components/responses/Unauthorized" }
+        "403": { $ref: "#/components/responses/Problem" }
   /openapi.yaml:
     get:
       tags: [health]
@@ -4637,7 +4652,7 @@ components:
             required: [status]
             properties:
               status: { enum: [live, not live, ready, not ready, leader, not leader] }
-              reason: { type: string }
+              reason: { type: string, description: "Only with a valid token, or at the port of `gateway.health_listen`." }
   schemas:
     ImportName: { type: string, pattern: "^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$" }
     Import:

@@ -10,7 +10,7 @@ struct RoleTests {
     static let everybody: Set = [
         "GET /console", "GET /console/", "GET /console/{file}", "POST /console/session", "DELETE /console/session",
         "GET /console/sign-on", "GET /console/{folder}/{file}",
-        "GET /health/live", "GET /health/ready", "GET /health/leader", "GET /metrics", "GET /openapi.yaml",
+        "GET /health/live", "GET /health/ready", "GET /health/leader", "GET /openapi.yaml",
     ]
     private static let anyRole: Set = ["GET /console/session"]
     static let ingest: Set = [
@@ -28,7 +28,7 @@ struct RoleTests {
         "GET /rules", "GET /rules/history", "POST /rules/validate", "GET /rules/backtest", "GET /rules/backtest/{id}",
         "GET /rules/backtest/{id}/payments",
         "GET /lists", "GET /models", "GET /models/compare", "GET /models/{id}",
-        "GET /rules/vocabulary", "GET /models/{id}/artifact", "GET /cluster", "GET /counters",
+        "GET /rules/vocabulary", "GET /models/{id}/artifact", "GET /cluster", "GET /counters", "GET /metrics",
     ]
     private static let analyst: Set = [
         // A viewer gets this only for a merchant that is known to be a shop, which `ViewerTests` checks.
@@ -46,7 +46,7 @@ struct RoleTests {
     private static let supervisor: Set = [
         "POST /rules/suggestions", "DELETE /rules/suggestions", "POST /rules/suggestions/shadow",
         "PUT /blocks/setting", "POST /placeholders", "DELETE /blocks/{id}",
-        "GET /audit", "POST /labels/preview", "GET /cluster/backup",
+        "GET /audit", "GET /revocations", "POST /labels/preview", "GET /cluster/backup",
         "PUT /rates",
         "PUT /alerts/budget", "PUT /observing", "PUT /rules", "POST /rules/rollback", "POST /rules/backtest",
         "DELETE /rules/backtest/{id}",
@@ -62,7 +62,7 @@ struct RoleTests {
     private static let `operator`: Set = [
         "PUT /approvals/setting", "POST /approvals/{id}/emergency", "POST /import", "POST /import/matches",
         "GET /imports", "GET /imports/{name}", "DELETE /imports/{name}",
-        "GET /revocations", "POST /revocations", "DELETE /revocations/tokens/{id}",
+        "POST /revocations", "DELETE /revocations/tokens/{id}",
         "DELETE /revocations/subjects/{name}",
         "GET /webhooks", "GET /webhooks/{name}", "PUT /webhooks/{name}", "DELETE /webhooks/{name}",
         "POST /webhooks/{name}/test", "POST /webhooks/{name}/replay",
