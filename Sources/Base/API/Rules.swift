@@ -9,6 +9,9 @@ public struct RuleWarning: Codable, Equatable, Sendable {
         self.column = column
         self.detail = detail
     }
+
+    /// For a warning that belongs to no line. The API demands one, so it gets the first.
+    public init(aboutWholeChange detail: String) { self.init(line: 1, column: nil, detail: detail) }
 }
 
 /// A version of the rules.

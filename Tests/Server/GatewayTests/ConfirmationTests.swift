@@ -39,6 +39,16 @@ import Testing
         }
     }
 
+    @Test func `counts the attempts of a guest without a device as one customer's`() async throws {
+        try await withPayments { gateway in
+            let attempt = TestGateway.document(["user_id": "null", "merchant": #""Gold""#, "fields": #"{"card":"c"}"#])
+            _ = try await gateway.postBatch(Array(repeating: attempt, count: 6).joined(separator: "\n"))
+            let made = try await gateway.send(
+                "PUT", "/lists/blocked_merchants", #"{"kind":"merchant","entries":["Gold"]}"#)
+            #expect(try made.object("trial")["stricter"] as? Int == 6)
+        }
+    }
+
     @Test func `is made if it is harmless, and not if it trusts everybody`() async throws {
         try await withPayments { gateway in
             let harmless = try await gateway.send("PUT", "/rules", Self.rules("when: amount > 50 EUR, decision: block"))

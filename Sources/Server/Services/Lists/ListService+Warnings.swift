@@ -28,7 +28,7 @@ extension ListService {
     /// An entry matches its subdomains too. Below a public suffix those belong to unrelated people.
     private static func suffixWarnings(among entries: [String]) -> [RuleWarning] {
         guard let suffixes = psl_builtin() else {
-            return [RuleWarning(line: 1, column: nil, detail: "this node's libpsl has no public suffixes to check for")]
+            return [RuleWarning(aboutWholeChange: "this node's libpsl has no public suffixes to check for")]
         }
         let found = entries.indices.filter { index in
             let domain = ListKind.domain.spellings(of: entries[index])[0].lowercased().drop(while: "*@.".contains)

@@ -32,10 +32,10 @@ extension RegistryService {
                 detail = "the list \(name) has \(before) entries, and would have \(after)"
             default: return []
             }
-            return [RuleWarning(line: 1, column: nil, detail: detail)]
+            return [RuleWarning(aboutWholeChange: detail)]
         }
 
-        /// Whoever removes fewer rules or entries has them in view.
+        /// A person who removes fewer rules or entries can see them all, and needs no question.
         private static let leastLost = 5
     }
 

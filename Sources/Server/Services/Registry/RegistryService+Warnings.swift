@@ -41,11 +41,11 @@ extension RegistryService {
     private static func doubts(aboutRates rates: OwnRates, except accepted: ExchangeRates) -> [RuleWarning] {
         rates.unitsPerEuro.filter { accepted.unitsPerEuro($0.key) != $0.value }
             .sorted { $0.key.rawValue < $1.key.rawValue }.compactMap { doubt(aboutRate: $0.value, of: $0.key) }
-            .map { RuleWarning(line: 1, column: nil, detail: $0) }
+            .map { RuleWarning(aboutWholeChange: $0) }
     }
 
     private static func doubts(aboutModel artifact: [UInt8]) -> [RuleWarning] {
-        doubt(aboutModel: artifact).map { [RuleWarning(line: 1, column: nil, detail: $0)] } ?? []
+        doubt(aboutModel: artifact).map { [RuleWarning(aboutWholeChange: $0)] } ?? []
     }
 
     private static func doubt(aboutRate units: Double, of currency: CurrencyTag) -> String? {

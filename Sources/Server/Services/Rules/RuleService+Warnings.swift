@@ -45,7 +45,7 @@ extension RuleService {
                 with these rules the model \(model) lacks \(names.joined(separator: ", ")); \
                 keep the declarations that it was trained with, or train a new model
                 """
-            return RuleWarning(line: 1, column: nil, detail: detail)
+            return RuleWarning(aboutWholeChange: detail)
         }
     }
 

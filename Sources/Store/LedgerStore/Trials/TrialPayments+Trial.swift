@@ -21,7 +21,7 @@ extension TrialPayments {
         let decision: Decision
         /// A rule has approved the payment.
         let isTrusted: Bool
-        /// A guest counts by device, or else alone.
+        /// A guest counts by `PaymentEvent.guestKey`, or else alone.
         let customer: UInt64
     }
 
@@ -59,7 +59,7 @@ extension TrialPayments {
         let trustsMost = Self.customers(in: trusted) > 1 && 2 * trusted.count > trial.payments
         if trustsMost {
             let detail = "a rule would approve \(trusted.count) of these payments, whatever speaks against them"
-            trial.warnings = [RuleWarning(line: 1, column: nil, detail: detail)]
+            trial.warnings = [RuleWarning(aboutWholeChange: detail)]
         }
         trial.drastic = stopsMany || stopsMost || endsProtection || trustsMost
         trial.notTried = try valuesWithoutHistory(in: changed.program, beside: today.program, events)
@@ -95,7 +95,7 @@ extension TrialPayments {
                 let isTrusted = assessment.fired.rules(of: registry.program).contains {
                     $0.mode == .live && $0.decision == .approve
                 }
-                let guest = event.deviceKey == 0 ? UInt64(index) : event.deviceKey
+                let guest = event.guestKey == 0 ? UInt64(index) : event.guestKey
                 let customer = event.userKey == 0 ? guest : event.userKey
                 results.append(Result(decision: assessment.decision, isTrusted: isTrusted, customer: customer))
             }
