@@ -66,7 +66,7 @@ public struct PaymentEvent: Sendable, Equatable {
 
     /// The payment, or what a label says of it, in a log entry of this time.
     ///
-    /// Its own time gives way to that of the entry if it is much later. Stored profiles may have such times, and
+    /// The entry's time replaces the payment's if that is much later. Stored profiles may have such times, and
     /// forget them: they would hide all that happens until then.
     public func arrived(at microseconds: Int64) -> PaymentEvent {
         var event = self

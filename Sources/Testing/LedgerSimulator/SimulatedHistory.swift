@@ -17,7 +17,9 @@ final class ObservedUpdate {
     var reads: [ObservedUpdate] = []
 
     init(_ update: ProposedUpdate, at: Microseconds, trueTime: Int64) {
-        (self.update, self.at, self.trueTime) = (update, at, trueTime)
+        self.update = update
+        self.at = at
+        self.trueTime = trueTime
     }
 }
 

@@ -111,10 +111,6 @@ extension RecordEvent {
             faults.append(
                 InvalidField(field: "provider_reference", reason: "must not have the form of a transaction_id"))
         }
-        // The log's reader has this rule.
-        if let code, faults.isEmpty, !ProposedLabel.isValid(source: code) {
-            faults.append(InvalidField(field: "outcome_code", reason: "must not contain control characters"))
-        }
         try refuse(faults)
         var unusable: [UnusableValue] = []
         return OutcomeReport(

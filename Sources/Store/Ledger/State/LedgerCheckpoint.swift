@@ -14,7 +14,7 @@ import Security
 ///        length of the state, 8 bytes; the state
 ///   end  SHA-256 of all before, 32 bytes
 public struct LedgerCheckpoint: Sendable, Equatable {
-    /// Its length is within `clusterIDByteCounts`.
+    /// The cluster's name, whose length is within `clusterIDByteCounts`.
     public let clusterID: String
     public let index: LogIndex
     /// The term of the entry at `index`.
