@@ -10,6 +10,7 @@ import { customerName, customerOf, personName } from '../lib/payments.js'
 const mostPages = 200
 const warn = text => notify(text, { isError: true })
 const unknown = 'No payment has this customer id. Check its spelling and case.'
+const emailFields = ['email', 'customer_email']
 
 export function privacy(signal, { customer, receipt }) {
   const found = customer && loaded(signal, () => lookUp(customer, signal), matches)
@@ -30,7 +31,7 @@ export function privacy(signal, { customer, receipt }) {
   return columns(
     sheet(
       'Export, hold and erasure',
-      form('Choose', go, field('Customer id', 'customer', { value: customer, required: true })),
+      form('Choose', go, field('Customer id or e-mail address', 'customer', { value: customer, required: true })),
       loaded(signal, () => get('/holds', {}, signal), content, 600),
     ),
     sheet(
@@ -41,13 +42,23 @@ export function privacy(signal, { customer, receipt }) {
   )
 }
 
-/** Other pages call customers by their e-mail addresses, but these requests need the id. */
+/** Other pages call customers by their e-mail addresses, but an account's requests need its id. */
 async function lookUp(text, signal) {
   const own = await get('/transactions', { user_id: text, limit: 1 }, signal)
-  return own.transactions.length ? { own: own.transactions[0] } : await get('/transactions', { contains: text }, signal)
+  if (own.transactions.length) return { own: own.transactions[0] }
+  if (!text.includes('@')) return await get('/transactions', { contains: text }, signal)
+  const pages = await Promise.all(
+    emailFields.map(field => get('/transactions', { field: `${field}:${text}` }, signal)),
+  )
+  const transactions = pages.flatMap(page => page.transactions)
+  return {
+    guests: transactions.filter(payment => !payment.user_id).length,
+    transactions: transactions.filter(payment => payment.user_id),
+    next_cursor: pages.find(page => page.next_cursor)?.next_cursor,
+  }
 }
 
-function matches({ own, transactions, next_cursor: hasMore }) {
+function matches({ own, guests, transactions, next_cursor: hasMore }) {
   if (own) return personName(own) !== own.user_id && h('p', null, 'This is ', name(personName(own)), '.')
   // Each payment of a guest is a customer.
   const people = [...new Map(transactions.map(payment => [customerOf(payment), payment]))]
@@ -60,7 +71,12 @@ function matches({ own, transactions, next_cursor: hasMore }) {
       name(personName(payment)),
     )
   return [
-    h('p', { class: 'problem' }, unknown, people.length > 0 && ' These customers have the text in a payment:'),
+    h(
+      'p',
+      { class: guests ? undefined : 'problem' },
+      guests ? `Guests have made ${count(guests, 'payment')} with this address.` : unknown,
+      people.length > 0 && ' These customers have the text in a payment:',
+    ),
     h('ul', { class: 'entries' }, people.map(item)),
     hasMore && hint('There may be more: search under Payments.'),
   ]
@@ -96,7 +112,10 @@ function actions(id, isHeld, signal) {
     if (!(await ask(['Erase ', name(id), '?'], content, [['yes', 'Erase for good', 'danger']]))) return
     const made = await change('POST', `${place}/erasure`)
     if (made?.customer_known === false) warn(`Receipt ${made.number}: ${unknown}`)
-    else if (made) location.replace(`#/supervision/privacy?receipt=${made.number}`)
+    else if (made?.found?.payments_of_others) {
+      warn(`Not erased: ${count(made.found.payments_of_others, 'payment')} of others with the same e-mail address.`)
+    }
+    if (made && made.customer_known !== false) location.replace(`#/supervision/privacy?receipt=${made.number}`)
   }
   return [
     h('h3', null, h('a', { href: path`#/customers/${id}` }, name(id))),
@@ -119,6 +138,8 @@ function erasure(receipt) {
       ['Asked by', name(receipt.requested_by), ', ', time(receipt.requested_at)],
       ['State', receipt.complete ? 'complete' : `waits for ${open.join(', ')}`],
     ),
+    h('h3', null, 'What stays'),
+    h('ul', null, (receipt.remains ?? []).map(sentence => h('li', null, sentence))),
     hint('The receipt does not name the customer. Keep it with their request.'),
     h('button', { id: 'receipt', onclick: () => download(`erasure-${receipt.number}.json`, [receipt]) }, 'Save it'),
   ]

@@ -125,7 +125,7 @@ paths:
           schema: { type: string, minLength: 1, maxLength: 256 }
         - name: field
           in: query
-          description: An own field as `name:value`, or only its name.
+          description: An own field as `name:value`, or only its name. A card, an e-mail address or a delivery address is found by an index, an address in any case, and an e-mail address with all spellings of its mailbox.
           schema: { type: string }
         - name: label
           in: query
@@ -516,6 +516,7 @@ paths:
                 properties:
                   payments: { type: integer, description: New ones. }
                   duplicates: { type: integer, description: Payments that the cluster had already. }
+                  erased: { type: integer, description: Payments from before their customers' erasures. They were left out. }
                   labels: { type: integer, description: Labels that took effect. }
                   unchanged_labels:
                     type: integer
@@ -3489,7 +3490,8 @@ paths:
       operationId: exportUser
       summary: Returns all that the cluster has about a customer. Role supervisor.
       parameters:
-        - $ref: "#/components/parameters/ProfileID"
+        - $ref: "#/components/parameters/DataSubject"
+        - $ref: "#/components/parameters/GuestsBy"
         - { name: cursor, in: query, schema: { type: string }, description: The next_cursor of the answer before. }
         - $ref: "#/components/parameters/Shard"
       responses:
@@ -3510,9 +3512,10 @@ paths:
       tags: [data]
       operationId: eraseUser
       summary: Erases a customer. Role supervisor.
-      description: 409 under a legal hold. A repetition does no harm, and has a receipt of its own.
+      description: 409 under a legal hold. A repetition does no harm, and has a receipt of its own. 422 if the value is in more than 2,000 payments of guests or other accounts.
       parameters:
-        - $ref: "#/components/parameters/ProfileID"
+        - $ref: "#/components/parameters/DataSubject"
+        - $ref: "#/components/parameters/GuestsBy"
         - $ref: "#/components/parameters/IdempotencyKey"
         - $ref: "#/components/parameters/Shard"
       responses:
@@ -3526,6 +3529,7 @@ paths:
         "404": { $ref: "#/components/responses/Problem" }
         "409": { $ref: "#/components/responses/Conflict" }
         "421": { $ref: "#/components/responses/WrongShard" }
+        "422": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/RetryLater" }
         "503": { $ref: "#/components/responses/RetryLater" }
         "504": { $ref: "#/components/responses/OutcomeUnknown" }
@@ -4500,6 +4504,17 @@ components:
       required: true
       description: Percent-encoded.
       schema: { type: string, minLength: 1 }
+    DataSubject:
+      name: id
+      in: path
+      required: true
+      description: A user_id, a guest's transaction_id, or an e-mail address, which also names the guests who have used it. Percent-encoded.
+      schema: { type: string, minLength: 1 }
+    GuestsBy:
+      name: by
+      in: query
+      description: The id is an e-mail address, a card or a delivery address, and names only the guests who have used it.
+      schema: { enum: [email, card, address] }
     ApprovalID:
       name: id
       in: path
@@ -4883,12 +4898,12 @@ components:
           description: What would have been decided. Only if the cluster was observing, and `decision` is then `approve`.
         engine: { $ref: "#/components/schemas/Engine" }
         scores: { $ref: "#/components/schemas/Scores" }
-        duplicate: { type: boolean, description: It had been taken before. }
+        duplicate: { type: boolean, description: "It had been taken before, or is from before its customer's erasure." }
         warnings: { $ref: "#/components/schemas/FieldWarnings" }
         country: { type: [string, "null"], description: The two-letter code of the country that was understood. }
         reference: { type: string }
     FieldWarnings:
-      description: One for each value that was cut or dropped, and for each own field that does not fit its declared type. Absent if there is none.
+      description: One for each value that was cut, masked or dropped, for each own field that does not fit its declared type, and for a payment that is not stored because of an erasure. Absent if there is none.
       type: array
       items:
         type: object
@@ -6439,8 +6454,20 @@ components:
         waiting_for_nodes: { type: array, items: { type: integer }, description: They have yet to purge their files. }
         waiting_for_backup: { type: boolean, description: A restore would not repeat the erasure yet. }
         complete: { type: boolean }
-        customer_known:
-          { type: boolean, description: "In the answer to the request. False if no payment, profile or list had this user_id." }
+        customer_known: { type: boolean, description: In the answer to the request. False if nothing was found. }
+        found:
+          type: object
+          description: In the answer to the request. What the cluster had right before the erasure.
+          required: [payments, profile, list_entries, dead_letters, payments_of_others]
+          properties:
+            payments: { type: integer }
+            profile: { type: boolean }
+            list_entries: { type: integer, description: Blocks and entries of lists with one of the customer's values. }
+            dead_letters: { type: integer }
+            payments_of_others:
+              type: integer
+              description: Payments of other accounts or guests with the same e-mail address or value, up to 1,000 for each. They stay.
+        remains: { type: array, items: { type: string }, description: "What an erasure has to leave, in sentences." }
     UserExport:
       type: object
       description: Profile, hold and lists are on the first page, dead letters after the last payments.
