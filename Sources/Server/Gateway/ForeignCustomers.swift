@@ -26,8 +26,8 @@ extension Responder {
         let shard = services.entrance.shard
         guard shard.partitioner != nil, request[.shard].flatMap({ Int($0) }) != shard.number,
             let customer = try place == .path ? request.name() : request.query.text(.userID),
-            // A guest goes by the payment's id.
-            TransactionID(customer) == nil
+            // Any cluster may have a guest, who goes by the payment's id or by a value.
+            TransactionID(customer) == nil, request.query["by"] == nil
         else { return }
         let owner = shard.owner(ofCustomer: customer.inNormalForm)
         if owner != shard.number { throw Problem(CustomerOwners(shard: owner, own: shard)) }

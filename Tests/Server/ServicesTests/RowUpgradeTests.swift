@@ -7,6 +7,7 @@ import LedgerStore
 import NodeFixture
 import Postgres
 import Raft
+import RaftLog
 import Security
 import Services
 import TestSupport
@@ -45,10 +46,14 @@ import Testing
     }
 
     @Test func `lose their unencrypted values and their card data, and read as before`() async throws {
-        let node = try SoloNode.leading()
+        let founding = Command.change(timeMicroseconds: 1, author: "ada", VersionChange(to: .v0_5))
+        let node = try SoloNode(log: [
+            LogEntry(index: LogIndex(1), term: Term(1), kind: .command, payload: founding.encode())
+        ])
+        node.lead(term: 1)
         defer { node.stop() }
         let coordinator = node.coordinator
-        try await coordinator.change(VersionChange(to: .v0_5))
+        try #require(try await coordinator.currentVersion() == .v0_5)
         _ = try await coordinator.registry.change(.putRules(Self.rules, comment: "", expecting: nil), author: "ada")
         for number in 0..<5 { _ = try await pay(node, number) }
         let first = ImportingShop.id(0)

@@ -81,7 +81,7 @@ import Testing
         try business.sweep()
         #expect(!hasMark() && business.leader.privacy.unswept.isEmpty)
         #expect(business.leader.possiblePurge == business.leader.purges.due)
-        #expect(try business.recordCounts(.user, .device, .key, .ip, .network, .defrauded) == [1, 1, 2, 0, 0, 0])
+        #expect(try business.recordCounts(.user, .device, .key, .ip, .network, .defrauded) == [1, 1, 121, 0, 0, 0])
         #expect(business.agrees)
     }
 

@@ -11,8 +11,8 @@ import Security
 extension PrivacyService {
     /// More payments with one e-mail address, card or delivery address are not one person's.
     private static let maximumGuestPayments = 2_000
-    /// The payments of others with the customer's e-mail address are counted up to here.
-    private static let sharedPaymentsCounted = 1_000
+    /// Of others' payments to the customer, or with the customer's e-mail address, so many are read.
+    private static let paymentsRead = 1_000
 
     /// Throws `conflict` under a legal hold.
     ///
@@ -78,13 +78,15 @@ extension PrivacyService {
         var known = CustomerValues(blindIndex)
         // The entry 7995 is more likely a code than the customer 7995.
         if !subject.mayBeID || !subject.text.allSatisfy(\.isNumber) { known.add(identifying: subject.text) }
+        let furtherKeys = subject.mayBeID ? try await coordinator.lists.furtherKeys(ofUser: subject.text) : []
+        if furtherKeys.contains(blindIndex.merchant(id: subject.text.inNormalForm)) {
+            for name in try await names(ofPayee: subject.text) { known.add(payeeName: name) }
+        }
         let pending = control.approvals.pending.compactMap(\.change)
         let traces = try await coordinator.query(.linearizable) { [known] in
             try await $0.traces(of: userKeys, known: known, pending: pending, atLeast: $1, deadline: $2)
         }
-        var keys = [spellings[0]]
-        if subject.mayBeID { keys += try await coordinator.lists.furtherKeys(ofUser: subject.text) }
-        keys += userKeys + ofGuests
+        var keys = [spellings[0]] + furtherKeys + userKeys + ofGuests
         keys += guests.flatMap { ReferenceKeys(of: $0.transaction, blindIndex).map(\.guestKey) }
         var seen: Set<UInt64> = []
         keys = (keys + traces.listedKeys).filter { seen.insert($0).inserted }
@@ -136,6 +138,15 @@ extension PrivacyService {
         return guests
     }
 
+    /// The names in the newest transfers to the customer.
+    private func names(ofPayee id: String) async throws(BackendError) -> Set<String> {
+        var query = TransactionQuery(TransactionFilter())
+        query.filter.merchantID = id
+        query.limit = Self.paymentsRead
+        let payments = try await coordinator.payments.transactions(query).records.map(\.transaction)
+        return Set(payments.filter { $0.channel == PaymentChannel.transfer.name }.map(\.merchant))
+    }
+
     private func deadLetterCount(of userKeys: [UInt64]) async throws(BackendError) -> Int {
         var count = 0
         var position: EntryPosition? = .start
@@ -154,7 +165,7 @@ extension PrivacyService {
         for key in searchKeys {
             var query = TransactionQuery(TransactionFilter())
             query.filter.detailKey = key
-            query.limit = Self.sharedPaymentsCounted
+            query.limit = Self.paymentsRead
             // While an upgrade still builds the index, an erasure by id goes on without this number.
             guard let page = try? await coordinator.payments.transactions(query) else { continue }
             others.formUnion(

@@ -130,7 +130,8 @@ public enum DataInventory {
         + [
             "activity", "analystsMayBlock", "audit", "backups", "bookmarks", "budgets", "clusterVersion", "deliveries",
             "droppedAnswers", "importUndo", "isPaused", "purges", "remembered", "reports", "revocations", "rotation",
-            "rowUpgrade", "ruleHits", "shards", "streams", "timeline", "training", "transactionCount", "watches",
+            "rowUpgrade", "ruleHits", "shards", "streams", "timeline", "tokenUses", "training", "transactionCount",
+            "watches",
         ].map(Store.state)
 
     /// The sentences of a receipt about what an erasure leaves.

@@ -29,6 +29,12 @@ package struct CustomerValues: Sendable {
     /// For a value that the request names, which no payment need have.
     package mutating func add(identifying text: String) { identifying.formUnion(keys(of: text)) }
 
+    /// The name under which others have sent transfers to the customer.
+    package mutating func add(payeeName name: String) {
+        add(identifying: name)
+        identifying.insert(blindIndex.merchant(name: name))
+    }
+
     package mutating func add(_ payment: Transaction, id: TransactionID) {
         for text in payment.references + [id.description] { add(identifying: text) }
         if let device = payment.deviceID {
