@@ -38,9 +38,12 @@ import Testing
         let surroundings = [
             ("", ""), ("my card ", ", thanks"), ("visa", ""), ("%B", "^DOE/JOHN^"), ("№ 17: ", "。"), (#"{"n":"#, "}"),
         ]
+        let separators = [
+            "", " ", "-", ".", " - ", "/", "_", "+", "%20", "\t", "\r\n", "\u{2013}", "\u{A0}", "\u{200B}",
+        ]
         for _ in 0..<500 {
             let number = number(&random)
-            let spelling = printed(number, ["", " ", "-"][random.next(below: 3)])
+            let spelling = printed(number, separators[random.next(below: separators.count)])
             let (before, after) = surroundings[random.next(below: surroundings.count)]
             let masked = CardData.masked(before + spelling + after, hash)
             #expect(!masked.filter(\.isNumber).contains(number.prefix(11)), "\(before + spelling + after)")
@@ -86,7 +89,22 @@ import Testing
         #expect(field("note", "the CVV is 737!") == "the CVV is ***!")
         #expect(field("note", "4242424242424242|12|2029|737") == "424242******4242|12|2029|***")
         #expect(field("note", "3782 822463 10005 12/29 7370") == "3782 82**** *0005 12/29 ****")
+        #expect(field("note", "378282246310005 1234") == "378282*****0005 ****")
+        #expect(field("note", "4242424242424242 exp 12/28 code 737") == "424242******4242 exp 12/28 code ***")
+        #expect(field("note", "4242424242424242D2812101737") == "424242******4242D**********")
+        #expect(field("note", "Prüfnummer 737") == "Prüfnummer ***" && field("note", "code 737") == "code 737")
         #expect(field("note", "4242424242424242 12/2029") == "424242******4242 12/2029")
+    }
+
+    @Test(arguments: ["42424242 42424242", "４２４２４２４２４２４２４２４２", "٤٢٤٢٤٢٤٢٤٢٤٢٤٢٤٢"])
+    func `includes numbers in halves and in other scripts`(number: String) {
+        #expect(field("note", number)?.hasPrefix("424242******4242~") == true)
+    }
+
+    @Test func `includes numbers in UTF-16`() {
+        let wide: [UInt8] = #"{"pan":"4242424242424242","cvv":"737"}"#.utf8.flatMap { [$0, UInt8(0)] }
+        let masked = CardData.masking(CardData.findings(in: wide), in: wide).filter { $0 != 0 }
+        #expect(String(decoding: masked, as: UTF8.self) == #"{"pan":"424242******4242","cvv":"***"}"#)
     }
 
     @Test func `includes any number in a field that is named like one`() {

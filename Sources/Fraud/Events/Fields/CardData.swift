@@ -13,8 +13,19 @@ package enum CardData {
         package enum Kind: Sendable { case number, securityCode }
 
         package let kind: Kind
+        /// In ASCII.
+        package let digits: [UInt8]
+        fileprivate let places: [Range<Int>]
+
         /// From the first digit to the last.
-        package let range: Range<Int>
+        package var range: Range<Int> { places[0].lowerBound..<places[places.count - 1].upperBound }
+
+        fileprivate init(_ kind: Kind, _ range: Range<Int>, in text: PlainDigits) {
+            self.kind = kind
+            let indices = range.filter { text.bytes[$0].isDigit }
+            digits = indices.map { text.bytes[$0] }
+            places = indices.map { text.places[$0] }
+        }
     }
 
     private static let securityCodeLengths = 3...4
@@ -22,11 +33,13 @@ package enum CardData {
     private static let cardLengths = 12...19
     /// A word before a security code is looked for in so many bytes.
     private static let longestName = 32
+    /// Between two groups of digits that belong together.
+    private static let longestGap = 3
 
     private static let securityCodeNames = [
         "cvv", "cvv2", "cvc", "cvc2", "cv2", "cvn", "cvn2", "cav2", "ccv", "csc", "cvd", "cardcid", "securitycode",
         "seccode", "cardcode", "cardpin", "verificationcode", "verificationvalue", "cardverification", "pruefnummer",
-        "pruefziffer", "cryptogramme", "codigoseguridad", "codigodeseguridad",
+        "pruefziffer", "prfnummer", "prfziffer", "cccid", "cryptogramme", "codigoseguridad", "codigodeseguridad",
     ]
     /// A name of a security code may end in one of these.
     private static let nameEndings = ["", "code", "number", "no", "value", "is"]
@@ -64,16 +77,16 @@ package enum CardData {
         var digitsOfGroup = 0
         var digitsOfNumber = 0
         for byte in text {
-            guard byte.isDigit else {
+            guard byte.isDigit || PlainDigits.mayBeginDigit(byte) else {
                 recent.append(byte)
-                digitsOfGroup = 0
-                if !byte.separatesGroups { digitsOfNumber = 0 }
+                if byte < 0x80 { digitsOfGroup = 0 }
+                if byte.endsEveryNumber { digitsOfNumber = 0 }
                 continue
             }
             digitsOfGroup += 1
             digitsOfNumber += 1
             if digitsOfNumber == cardLengths.lowerBound { return true }
-            if digitsOfGroup == securityCodeLengths.lowerBound, recent.mayEndName { return true }
+            if digitsOfGroup >= securityCodeLengths.lowerBound, recent.mayEndName { return true }
         }
         return false
     }
@@ -114,10 +127,10 @@ package enum CardData {
     package static func masked(_ field: OwnFields.Field, _ hash: SipHash) -> OwnFields.Field? {
         let value = field.value.utf8
         let digits = value.filter(\.isDigit)
-        let isNumber = value.allSatisfy { $0.isDigit || $0.separatesGroups }
+        let isNumber = value.allSatisfy { $0.isDigit || $0 == UInt8(ascii: " ") || $0 == UInt8(ascii: "-") }
         if isNumber, securityCodeLengths ~= digits.count, namesSecurityCode(field.name.utf8) { return nil }
         if isNumber, cardLengths ~= digits.count, namesNumber(field.name.utf8) {
-            return OwnFields.Field(field.name, CardToken.text(of: ArraySlice(value), hash))
+            return OwnFields.Field(field.name, CardToken.text(of: ArraySlice(value), digits: digits, hash))
         }
         let text = masked(field.value, hash)
         return text == field.value ? field : OwnFields.Field(field.name, text)
@@ -132,20 +145,42 @@ package enum CardData {
         // A spreadsheet writes a number with ".0".
         let rest = bytes[first.range.upperBound...]
         if first.kind == .number, first.range.lowerBound == 0, rest.isEmpty || rest.elementsEqual(".0".utf8) {
-            return CardToken.text(of: bytes[...], hash)
+            return CardToken.text(of: bytes[...], digits: first.digits, hash)
         }
         return String(decoding: masking(found, in: bytes), as: UTF8.self)
+    }
+
+    /// The text with asterisks for all card data, for a value that nothing counts or matches by.
+    package static func starred(_ text: String) -> String {
+        guard mayBe(in: text) else { return text }
+        let bytes = Array(text.utf8)
+        return String(decoding: masking(findings(in: bytes), in: bytes), as: UTF8.self)
+    }
+
+    /// The ways in which people write the card number that is this text. For any other text, only the text itself.
+    package static func usualSpellings(of text: String) -> [String] {
+        let bytes = Array(text.utf8)
+        guard let number = findings(in: bytes).first, number.kind == .number, number.range == bytes.indices else {
+            return [text]
+        }
+        var rest = number.digits[...]
+        let groups = (rest.count < 16 ? [4, 6, 5] : [4, 4, 4, 4, 3]).map { length in
+            defer { rest = rest.dropFirst(length) }
+            return String(decoding: rest.prefix(length), as: UTF8.self)
+        }
+        let printed = ["", " ", "-"].map { groups.filter { !$0.isEmpty }.joined(separator: $0) }
+        return [text] + printed.filter { $0 != text }
     }
 
     /// The bytes with asterisks for these findings. Their number stays the same.
     package static func masking(_ findings: [Finding], in bytes: [UInt8]) -> [UInt8] {
         var masked = bytes
         for finding in findings {
-            var hidden = finding.range.filter { bytes[$0].isDigit }[...]
+            var hidden = finding.places[...]
             if finding.kind == .number {
                 hidden = hidden.dropFirst(CardToken.leadingDigits).dropLast(CardToken.trailingDigits)
             }
-            for index in hidden { masked[index] = UInt8(ascii: "*") }
+            for index in hidden.joined() { masked[index] = UInt8(ascii: "*") }
         }
         return masked
     }
@@ -153,24 +188,29 @@ package enum CardData {
     // MARK: Searching
 
     /// All card data in the bytes, in their order.
-    package static func findings(in bytes: [UInt8]) -> [Finding] {
+    package static func findings(in original: [UInt8]) -> [Finding] {
+        let text = PlainDigits(original)
+        let bytes = text.bytes
         let groups = digitGroups(in: bytes)
         var findings: [Finding] = []
         var next = 0
         while next < groups.count {
             if let last = lastGroupOfNumber(beginningAt: next, of: groups, in: bytes) {
-                findings.append(Finding(kind: .number, range: groups[next].lowerBound..<groups[last].upperBound))
+                findings.append(Finding(.number, groups[next].lowerBound..<groups[last].upperBound, in: text))
                 next = last + 1
                 guard let code = securityCode(afterNumberEndingAt: last, of: groups, in: bytes) else { continue }
-                findings.append(Finding(kind: .securityCode, range: groups[code]))
+                findings.append(Finding(.securityCode, groups[code], in: text))
                 next = code + 1
                 continue
             }
             let group = groups[next]
+            let name = bytes[..<group.lowerBound].suffix(longestName)
+            // After a card number, a vaguer word is enough.
+            let isBesideNumber = findings.last?.kind == .number
             if securityCodeLengths ~= group.count, bytes[safe: group.upperBound]?.isAlphanumeric != true,
-                namesSecurityCode(bytes[..<group.lowerBound].suffix(longestName))
+                namesSecurityCode(name) || isBesideNumber && ["code", "cid"].contains(where: squeezed(name).hasSuffix)
             {
-                findings.append(Finding(kind: .securityCode, range: group))
+                findings.append(Finding(.securityCode, group, in: text))
             }
             next += 1
         }
@@ -188,18 +228,23 @@ package enum CardData {
         return groups
     }
 
-    /// A number is one group of digits, or is written as on a card: four digits, and then groups of three to six.
+    /// A number is one group of digits, two of eight, or is written as on a card: four digits, and then groups of three to six.
     private static func lastGroupOfNumber(beginningAt first: Int, of groups: [Range<Int>], in bytes: [UInt8]) -> Int? {
         let printedLength = 4
-        func followsPrevious(_ index: Int) -> Bool {
-            index > 0 && groups[index].lowerBound == groups[index - 1].upperBound + 1
-                && bytes[groups[index - 1].upperBound].separatesGroups
+        let halfLength = 8
+        /// Nil unless only separators are between this group and the one before.
+        func gap(before index: Int) -> ArraySlice<UInt8>? {
+            guard index > 0, index < groups.count else { return nil }
+            let gap = bytes[groups[index - 1].upperBound..<groups[index].lowerBound]
+            return gap.count <= longestGap && gap.allSatisfy(\.separatesGroups) ? gap : nil
         }
-        let isPrinted = groups[first].count == printedLength
-        guard isPrinted || cardLengths ~= groups[first].count else { return nil }
+        let length = groups[first].count
+        let isPrinted = length == printedLength || length == halfLength
+        let laterLengths = length == halfLength ? halfLength...halfLength : 3...6
+        guard isPrinted || cardLengths ~= length else { return nil }
         // These groups continue a longer number, such as an IBAN or a parcel's.
-        if isPrinted, followsPrevious(first),
-            groups[first - 1].count == printedLength || isPartOfID(groups[first - 1], in: bytes)
+        if isPrinted, let before = gap(before: first), before == gap(before: first + 1),
+            groups[first - 1].count == length || isPartOfID(groups[first - 1], in: bytes)
         {
             return nil
         }
@@ -207,14 +252,16 @@ package enum CardData {
         var last = first
         while !CardNetworks.issue(digits) {
             last += 1
-            guard isPrinted, last < groups.count, followsPrevious(last), 3...6 ~= groups[last].count,
+            guard isPrinted, gap(before: last) != nil, laterLengths ~= groups[last].count,
                 digits.count < cardLengths.upperBound
             else { return nil }
             digits += bytes[groups[last]]
         }
         let start = groups[first].lowerBound
         let isFraction = bytes[safe: start - 1] == UInt8(ascii: ".") && bytes[safe: start - 2]?.isDigit == true
-        let isID = isPartOfID(groups[first], in: bytes) || isPartOfID(groups[last], in: bytes)
+        let isID =
+            trackData(after: last, of: groups, in: bytes) == nil
+            && (isPartOfID(groups[first], in: bytes) || isPartOfID(groups[last], in: bytes))
         return isFraction || isID ? nil : last
     }
 
@@ -230,10 +277,18 @@ package enum CardData {
         return isIBAN || word.allSatisfy(\.isHexadecimal)
     }
 
+    /// On a magnetic stripe, the expiry and the codes follow the number after "=", "D" or "^NAME^".
+    private static func trackData(after last: Int, of groups: [Range<Int>], in bytes: [UInt8]) -> Int? {
+        let shortestData = 7
+        guard last + 1 < groups.count, groups[last + 1].count >= shortestData else { return nil }
+        let gap = String(decoding: bytes[groups[last].upperBound..<groups[last + 1].lowerBound], as: UTF8.self)
+        return gap == "=" || gap == "D" || gap.hasPrefix("^") && gap.hasSuffix("^") ? last + 1 : nil
+    }
+
     /// Finds the code in "NUMBER|12|2029|737", "NUMBER 12/29 7370" and the like. Only punctuation may be in between.
     private static func securityCode(afterNumberEndingAt last: Int, of groups: [Range<Int>], in bytes: [UInt8]) -> Int?
     {
-        let longestGap = 3
+        if let data = trackData(after: last, of: groups, in: bytes) { return data }
         let groupsOfExpiry = 2
         for index in groups.indices[(last + 1)...].prefix(groupsOfExpiry + 1) {
             let gap = bytes[groups[index - 1].upperBound..<groups[index].lowerBound]
@@ -241,8 +296,9 @@ package enum CardData {
             guard gap.count <= longestGap, !gap.contains(where: \.isAlphanumeric),
                 length <= securityCodeLengths.upperBound
             else { return nil }
-            // Until the expiry is over, four digits are a part of it.
-            let isAfterExpiry = index > last + groupsOfExpiry
+            // Until the expiry is over, four digits are a part of it. The code of American Express may come without one.
+            let isAlone = index == last + 1 && index == groups.count - 1
+            let isAfterExpiry = index > last + groupsOfExpiry || isAlone
             if length == securityCodeLengths.lowerBound || isAfterExpiry && securityCodeLengths ~= length {
                 return index
             }
@@ -284,7 +340,11 @@ extension UInt8 {
     fileprivate var isCapital: Bool { UInt8(ascii: "A")...UInt8(ascii: "Z") ~= self }
     fileprivate var isAlphanumeric: Bool { isDigit || isCapital || UInt8(ascii: "a")...UInt8(ascii: "z") ~= self }
     fileprivate var isHexadecimal: Bool { Character(Unicode.Scalar(self)).isHexDigit }
-    fileprivate var separatesGroups: Bool { self == UInt8(ascii: " ") || self == UInt8(ascii: "-") }
+    fileprivate var separatesGroups: Bool { " -./_+\t\r\n".utf8.contains(self) }
+    /// No spelling of a card number has this byte. The letters are those of the escapes that `PlainDigits` reads.
+    fileprivate var endsEveryNumber: Bool {
+        self == UInt8(ascii: ":") || self == UInt8(ascii: ",") || isAlphanumeric && !"aADnrtu".utf8.contains(self)
+    }
 }
 
 extension [UInt8] {

@@ -17,10 +17,11 @@ package enum CardToken {
     private static let bitsPerLetter = 4
     private static let letters = UInt8(ascii: "a")...UInt8(ascii: "p")
 
-    /// - Parameter number: as it was written, with at least ten digits.
-    package static func text(of number: ArraySlice<UInt8>, _ hash: SipHash) -> String {
+    /// - Parameters:
+    ///   - number: as it was written.
+    ///   - digits: at least ten, in ASCII.
+    package static func text(of number: ArraySlice<UInt8>, digits: [UInt8], _ hash: SipHash) -> String {
         let key = hash.key(of: number)
-        let digits = number.prefix { $0 != UInt8(ascii: ".") }.filter { UInt8(ascii: "0")...UInt8(ascii: "9") ~= $0 }
         var token = Array(digits.prefix(leadingDigits)) + stars + digits.suffix(trailingDigits) + [separator]
         for index in (0..<letterCount).reversed() {
             token.append(letters.lowerBound + UInt8((key >> (index * bitsPerLetter)) % UInt64(letters.count)))

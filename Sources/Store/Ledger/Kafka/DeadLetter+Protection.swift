@@ -38,18 +38,20 @@ extension DeadLetter {
     /// have. Any other record keeps its length, which binary formats depend on.
     private static func withoutCardData(_ bytes: [UInt8], keeping ids: Set<String>, _ hash: SipHash) -> [UInt8] {
         let findings = CardData.findings(in: bytes).filter {
-            $0.kind != .number || !ids.contains(String(decoding: bytes[$0.range], as: UTF8.self))
+            $0.kind != .number || !ids.contains(String(decoding: bytes[$0.range].filter { $0 != 0 }, as: UTF8.self))
         }
         var masked = CardData.masking(findings, in: bytes)
         let quote = UInt8(ascii: "\"")
         let space = UInt8(ascii: " ")
-        guard bytes.first(where: { $0 > space }) == UInt8(ascii: "{") else { return masked }
+        guard bytes.first(where: { $0 > space }) == UInt8(ascii: "{"), !bytes.contains(0) else { return masked }
         for finding in findings.reversed() {
             let before = bytes[..<finding.range.lowerBound]
             let isQuoted = before.last == quote && bytes[finding.range.upperBound...].first == quote
             let isBare = !isInString(at: finding.range.lowerBound, of: bytes)
             guard isQuoted || isBare else { continue }
-            let token = finding.kind == .number ? Array(CardToken.text(of: bytes[finding.range], hash).utf8) : nil
+            let token =
+                finding.kind == .number
+                ? Array(CardToken.text(of: bytes[finding.range], digits: finding.digits, hash).utf8) : nil
             let text = token ?? Array(masked[finding.range])
             masked.replaceSubrange(finding.range, with: isBare ? [quote] + text + [quote] : text)
         }

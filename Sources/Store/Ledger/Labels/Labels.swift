@@ -28,7 +28,8 @@ public struct ProposedLabel: Sendable, Equatable {
         self.number = number
         self.id = id
         self.verdict = verdict
-        self.source = source
+        // PostgreSQL has the source unencrypted.
+        self.source = CardData.starred(source)
         self.labelledAtMicroseconds = labelledAtMicroseconds
     }
 
