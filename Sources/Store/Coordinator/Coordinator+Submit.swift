@@ -65,6 +65,10 @@ extension Coordinator {
             (index, outcome) = try await resend(
                 submission, group, refusedAs: outcome, at: index, deadline, onRepetition: markAsRepeated)
         }
+        // A key outlasts the erasure of its payments, which then can't be compared with the request.
+        if outcome == .keyReused, try await areErased(group.records) {
+            outcome = .accepted(group.records.map { _ in .erased })
+        }
         let items: [SubmissionReceipt.Item]
         switch outcome {
         case .accepted(let outcomes):
@@ -217,6 +221,10 @@ extension Coordinator {
             guard item.decision == nil, !item.isErased else { return item }
             return .init(id: item.id, isDuplicate: true, decision: stored[item.id]?.decision)
         }
+    }
+
+    private func areErased(_ records: [ProposedRecord]) async throws(BackendError) -> Bool {
+        try await read { [sealer] state, _ in records.allSatisfy { state.wasErased($0, sealer) } }
     }
 
     /// A payment that is not stored because of an erasure is judged all the same, as in a dry run. It may be a checkout

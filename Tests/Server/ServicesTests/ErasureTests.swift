@@ -97,16 +97,53 @@ import Testing
             .putList("ips", kind: .ip, description: "", entries: ["203.0.113.9", "203.0.113.0/24"]),
         ]
         for list in lists { _ = try await shop.coordinator.registry.change(list, author: "ada") }
+        #expect(try await shop.coordinator.privacy.export("mara", after: nil).lists.count == 2)
         #expect(try await erase("mara").found?.listEntries == 2)
         func values(_ name: String) async throws -> [String] {
             try await shop.coordinator.lists.list(name, offset: 0, limit: 10).entries.map(\.value)
         }
         #expect(try await values("texts") == ["(erased)", "gold", "other"])
         #expect(try await values("ips") == ["(erased)", "203.0.113.0/24"])
+
+        let saved = DetectionChange.putList("texts", kind: .text, description: "", entries: ["(erased)", "gold"])
+        _ = try await shop.coordinator.registry.change(saved, author: "ada")
+        #expect(try await shop.coordinator.lists.lists(containing: "+49 30 1234").map(\.name) == ["texts"])
+        _ = try await shop.coordinator.registry.change(.removeFromList("texts", entries: ["(erased)"]), author: "ada")
+        #expect(try await values("texts") == ["gold"])
     }
 
-    @Test func `takes the customer out of others' transfers, which can still be sent again`() async throws {
-        let transfer = #""user_id":"bo","reference":"t","channel":"transfer","merchant_id":"mara""#
+    @Test func `leaves an entry that only equals an order's number`() async throws {
+        _ = try await submit(#""user_id":"mara","reference":"10115""#)
+        let postcodes = DetectionChange.putList("postcodes", kind: .text, description: "", entries: ["10115"])
+        _ = try await shop.coordinator.registry.change(postcodes, author: "ada")
+        #expect(try await erase("mara").found?.listEntries == 0)
+    }
+
+    @Test func `by card takes the guests with any usual spelling of its number`() async throws {
+        for number in ["4242424242424242", "4242 4242 4242 4242", "4242-4242-4242-4242"] {
+            var payments = [try payment(#""fields":{"card":"\#(number)"}"#)]
+            try await shop.coordinator.prepare(&payments, for: .live)
+            try await shop.pay(payments)
+        }
+        #expect(try await erase(DataSubject(guestsWith: .card, "4242 4242 4242 4242")).payments == 3)
+    }
+
+    @Test func `answers a request whose key it has outlasted`() async throws {
+        func send(_ members: String) async throws -> SubmissionReceipt.Item {
+            let order = try payment(#""user_id":"mara","reference":"order-1""# + members)
+            let submission = Submission(
+                subject: "shop", idempotencyKey: "key", transactions: [order], wantsDecisions: true,
+                deadlineMilliseconds: 60_000)
+            return try await shop.coordinator.submit(submission).items[0]
+        }
+        _ = try await send("")
+        try await erase("mara")
+        #expect(try await send(#","outcome":"authorised""#).isErased)
+    }
+
+    @Test(arguments: ["payment", "incoming"])
+    func `takes the customer out of others' transfers, which can still be sent again`(kind: String) async throws {
+        let transfer = #""user_id":"bo","reference":"t","kind":"\#(kind)","channel":"transfer","merchant_id":"mara""#
         let id = try await submit(transfer).id
         let purchase = try await submit(#""user_id":"bo","merchant_id":"mara""#).id
         try await erase("mara")

@@ -142,6 +142,8 @@ class SupervisionTests(LookTest):
         operator.page.see("are revoked", "all before")
         self.assertEqual(status(), 401)
         self.look(operator.page, "supervision-access")
+        # The message may cover the last row.
+        operator.page.evaluate("document.querySelector('#notices').replaceChildren()")
         operator.page.click("button", f"^lift {subject}")
         operator.page.click("button", "^lift$")
         operator.page.until(lambda: status() == 200, "the token works again")

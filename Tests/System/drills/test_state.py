@@ -61,11 +61,10 @@ class State(ClusterTest):
         eventually("the metric", lambda: self.nodes.metric("redoubt_state_records") > 4_000)
 
     def keys_of(self, payments):
-        """The hashes of the customer and of the references, as the store writes them."""
+        """The hash of the customer, as the store writes it. Those of references stay as tombstones."""
         ids = ", ".join(f"'{payment}'" for payment in payments)
         user = int(self.nodes.query(f"SELECT min(user_key) FROM transactions WHERE txn(id) IN ({ids})")) % 2**64
-        references = self.nodes.query(f"SELECT key FROM payment_references WHERE txn(transaction_id) IN ({ids})")
-        return {user.to_bytes(8, "little"), *(bytes.fromhex(key[-12:])[::-1] for key in references.decode().split())}
+        return {user.to_bytes(8, "little")}
 
     def found(self, keys):
         folders = ("data/state", "data/checkpoints/*")

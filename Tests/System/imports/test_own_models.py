@@ -238,10 +238,12 @@ class OwnModels(ImportTest):
         send("stolen", "ada")
         cluster.ask("POST", "/transactions/stolen/label", '{"label": "fraud"}')
         send("before", "cem")
+        self.assertEqual(self.export(cluster)[0].loc["before", "counterparty_received_frauds"], 1)
         cluster.redoubt("users", "erase", "bob")
         send("after", "dan")
-        table, _ = self.export(cluster)
-        self.assertEqual(list(table.loc[["before", "after"], "counterparty_received_frauds"]), [1, 0])
+        frauds = self.export(cluster)[0]["counterparty_received_frauds"]
+        # The earlier transfers have no payee any more.
+        self.assertEqual(frauds.dropna().to_dict(), {"after": 0})
 
     def test_files_give_what_was_known_before_each_payment(self) -> None:
         (self.folder / "rules.yaml").write_text(RULES)

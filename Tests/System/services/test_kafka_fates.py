@@ -96,6 +96,6 @@ class FateTest(ClusterTest):
         nodes.ask("POST", "/users/eve/erasure")
         self.send(old, json.dumps(payment))
         self.assertEqual(self.fates(3), {"stored": 2, "erased": 1})
-        # This one goes through the topic too, and has its receipt.
+        # This one goes through the topic too.
         nodes.ask("POST", "/transactions", old)
-        self.assertEqual(self.fates(4), {"stored": 3, "erased": 1})
+        self.assertEqual(self.fates(4), {"stored": 2, "erased": 2})

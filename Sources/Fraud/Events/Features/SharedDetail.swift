@@ -51,8 +51,8 @@ package enum SharedDetail: Int, CaseIterable, Sendable {
 }
 
 extension SharedDetail {
-    /// The keyed hash by which payments with this value are found. All spellings of a mailbox have the same, and only
-    /// cards are compared with their case.
+    /// The keyed hash by which payments with this value are found. All spellings of a mailbox have the same, the lines
+    /// of a delivery address count as one, and only cards are compared with their case.
     package func searchKey(of value: String, _ hash: SipHash) -> UInt64 {
         var value = value
         return value.withUTF8 { searchKey(of: UnsafeRawBufferPointer($0), hash) }
@@ -61,7 +61,10 @@ extension SharedDetail {
     fileprivate func searchKey(of value: UnsafeRawBufferPointer, _ hash: SipHash) -> UInt64 {
         guard self != .card else { return hash.key(ofBytes: value) }
         let text = ArraySlice(value).lowercased
-        return hash.key(of: (self == .email ? Mailbox.spelling(of: text) : nil) ?? text)
+        guard self == .address else { return hash.key(of: Mailbox.spelling(of: text) ?? text) }
+        let space = UInt8(ascii: " ")
+        guard text.contains(where: { $0 < space }) else { return hash.key(of: text) }
+        return hash.key(of: ArraySlice(text.split { $0 <= space }.joined(separator: [space])))
     }
 }
 

@@ -3,22 +3,23 @@ import Basics
 import Coordinator
 import Detection
 import Ledger
+import LedgerStore
 import Security
 
 /// A customer's id may be an entry of a list of texts too, as when ids are e-mail addresses. Such an entry has another key
 /// than the customer's payments, and exports and erasures must find it.
 extension ListService {
-    /// The lists that have the customer, the reserved ones included.
-    func lists(ofUser id: String) async throws(BackendError) -> [ListSummary] {
+    /// A summary for each entry with one of these keys, also in the reserved lists.
+    func lists(withEntries keys: [UInt64]) async throws(BackendError) -> [ListSummary] {
         let (registry, changes) = try await coordinator.registry.current()
-        let asPayee = try await payeeKeys(ofUser: id, registry)
-        let keys = possibleKeys(of: id, .user) + textKeys(ofUser: id, registry) + asPayee
         var summaries: [ListSummary] = []
-        for name in registry.listNames.sorted() + [BlockKind.user.list, BlockKind.merchant.list, Allowances.list] {
-            guard let list = registry.list(name), let value = keys.compactMap({ list[$0] }).first else { continue }
-            var summary = ListSummary(name, list, changes)
-            summary.entry = try entry(value)
-            summaries.append(summary)
+        for name in registry.allListNames.sorted() {
+            guard let list = registry.list(name) else { continue }
+            for value in list.entries(of: keys) {
+                var summary = ListSummary(name, list, changes)
+                summary.entry = try entry(value)
+                summaries.append(summary)
+            }
         }
         return summaries
     }
@@ -34,7 +35,18 @@ extension ListService {
     private func payeeKeys(ofUser id: String, _ registry: DetectionRegistry) async throws(BackendError) -> [UInt64] {
         let key = blindIndex.merchant(id: id.inNormalForm)
         if registry.list(BlockKind.merchant.list)?[key] != nil { return [key] }
-        return try await coordinator.labels.hasReceivedTransfers(id) ? [key] : []
+        if try await coordinator.labels.hasReceivedTransfers(id) { return [key] }
+        // The sender of an incoming transfer is its merchant too.
+        return try await names(ofPayee: id).isEmpty ? [] : [key]
+    }
+
+    /// The names in the newest transfers of others that have the customer as their merchant.
+    func names(ofPayee id: String) async throws(BackendError) -> Set<String> {
+        var query = TransactionQuery(TransactionFilter())
+        query.filter.merchantID = id
+        query.limit = LedgerStore.pageLimits.upperBound
+        let payments = try await coordinator.payments.transactions(query).records.map(\.transaction)
+        return Set(payments.filter { $0.channel == PaymentChannel.transfer.name }.map(\.merchant))
     }
 
     private func textKeys(ofUser id: String, _ registry: DetectionRegistry) -> [UInt64] {

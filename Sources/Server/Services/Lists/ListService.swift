@@ -76,6 +76,9 @@ public struct ListService: LedgerService {
         for entry in entries {
             do throws(InvalidField) {
                 let form = try self.form(of: entry, kind)
+                if kind == .prefix, CardData.starred(form) != form {
+                    throw InvalidField(field: "entries", reason: "has a whole card number; give its first six digits")
+                }
                 guard !kind.holdsTexts else {
                     values += try texts(of: form, kind).map { value($0, kind) }
                     guard values.count > Self.valuesPerRequest else { continue }
@@ -112,6 +115,16 @@ public struct ListService: LedgerService {
             details.reason = SealedText(key: key, sealed: seal(reason, key))
         }
         return details
+    }
+
+    /// People read an erased entry as "(erased)", so that text stands for all of them in a request. A list that is saved
+    /// and put again then keeps them.
+    func separatingErased(
+        _ entries: [String], in list: DetectionRegistry.ValueList?
+    ) -> (readable: [String], erased: [ListedValue]) {
+        guard entries.contains(Transaction.erasedText) else { return (entries, []) }
+        let all = list.map { $0.page(offset: 0, limit: $0.count) } ?? []
+        return (entries.filter { $0 != Transaction.erasedText }, all.map(\.value).filter(\.sealed.isEmpty))
     }
 
     /// The same entries in the other spellings that the list has stored. They get the same reason and the same end.

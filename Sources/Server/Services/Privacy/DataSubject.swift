@@ -11,6 +11,9 @@ public struct DataSubject: Sendable, ExpressibleByStringLiteral {
     let mayBeID: Bool
     let detail: SharedDetail?
 
+    /// The text, and for a card number its other spellings, each of which has its own token.
+    var values: [String] { detail == .card ? CardData.usualSpellings(of: text) : [text] }
+
     /// An id. If it has the form of an e-mail address, it also names the guests with that address.
     public init(id: String) {
         text = id

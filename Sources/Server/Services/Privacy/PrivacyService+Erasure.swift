@@ -11,7 +11,7 @@ import Security
 extension PrivacyService {
     /// More payments with one e-mail address, card or delivery address are not one person's.
     private static let maximumGuestPayments = 2_000
-    /// Of others' payments to the customer, or with the customer's e-mail address, so many are read.
+    /// So many of others' payments with the customer's e-mail address are read.
     private static let paymentsRead = 1_000
 
     /// Throws `conflict` under a legal hold.
@@ -61,26 +61,36 @@ extension PrivacyService {
         }
     }
 
-    private func search(
-        for subject: DataSubject
-    ) async throws(BackendError) -> (keys: [UInt64], findings: ErasureReceipt.Findings) {
-        let control = try await coordinator.control()
-        let hasRoomForValues = control.clusterVersion >= .v0_6
-        guard hasRoomForValues || subject.mayBeID else {
-            throw .conflict(code: .upgradeNotFinished, detail: "until then a guest is erased by each payment's id")
-        }
-        let searchKey = hasRoomForValues ? subject.detail?.searchKey(of: subject.text, blindIndex.field) : nil
-        let ofGuests = searchKey.map { [Erasure.key(ofGuestsWith: $0)] } ?? []
+    /// What the cluster knows a subject by.
+    struct Identification {
+        /// All keys for `PrivacyChange.erase`, in its order.
+        let keys: [UInt64]
+        /// Those of the subject's text as an id.
+        let spellings: [UInt64]
+        /// Those that the payments have.
+        let userKeys: [UInt64]
+        let searchKeys: [UInt64]
+        let traces: CustomerTraces
+    }
+
+    /// An export finds what an erasure would.
+    func identify(_ subject: DataSubject, in control: ControlState) async throws(BackendError) -> Identification {
+        let searchesDetail = control.clusterVersion >= .v0_6
+        let searchKeys =
+            searchesDetail ? subject.values.compactMap { subject.detail?.searchKey(of: $0, blindIndex.field) } : []
+        let ofGuests = searchKeys.map(Erasure.key(ofGuestsWith:))
         let spellings = subject.mayBeID ? blindIndex.keys(of: subject.text, in: .user) : ofGuests
-        let guests = try await guests(of: subject, searchesDetail: hasRoomForValues)
+        let guests = try await guests(of: subject, searchesDetail: searchesDetail)
         let userKeys = spellings + guests.map { blindIndex.index($0.customer, in: .user) }
 
         var known = CustomerValues(blindIndex)
         // The entry 7995 is more likely a code than the customer 7995.
-        if !subject.mayBeID || !subject.text.allSatisfy(\.isNumber) { known.add(identifying: subject.text) }
+        if !subject.mayBeID || !subject.text.allSatisfy(\.isNumber) {
+            for value in subject.values { known.add(identifying: value) }
+        }
         let furtherKeys = subject.mayBeID ? try await coordinator.lists.furtherKeys(ofUser: subject.text) : []
         if furtherKeys.contains(blindIndex.merchant(id: subject.text.inNormalForm)) {
-            for name in try await names(ofPayee: subject.text) { known.add(payeeName: name) }
+            for name in try await coordinator.lists.names(ofPayee: subject.text) { known.add(payeeName: name) }
         }
         let pending = control.approvals.pending.compactMap(\.change)
         let traces = try await coordinator.query(.linearizable) { [known] in
@@ -90,6 +100,21 @@ extension PrivacyService {
         keys += guests.flatMap { ReferenceKeys(of: $0.transaction, blindIndex).map(\.guestKey) }
         var seen: Set<UInt64> = []
         keys = (keys + traces.listedKeys).filter { seen.insert($0).inserted }
+        return Identification(
+            keys: keys, spellings: spellings, userKeys: userKeys, searchKeys: searchKeys, traces: traces)
+    }
+
+    private func search(
+        for subject: DataSubject
+    ) async throws(BackendError) -> (keys: [UInt64], findings: ErasureReceipt.Findings) {
+        let control = try await coordinator.control()
+        let hasRoomForValues = control.clusterVersion >= .v0_6
+        guard hasRoomForValues || subject.mayBeID else {
+            throw .conflict(code: .upgradeNotFinished, detail: "until then a guest is erased by each payment's id")
+        }
+        let found = try await identify(subject, in: control)
+        let keys = found.keys
+        let traces = found.traces
         guard hasRoomForValues || keys.count <= Erasure.profileKeyCount else {
             throw .conflict(code: .upgradeNotFinished, detail: "the customer has too many values in lists until then")
         }
@@ -102,13 +127,13 @@ extension PrivacyService {
         var findings = ErasureReceipt.Findings()
         findings.payments = traces.payments
         findings.profile = try await coordinator.read { state, _ in
-            spellings.contains { state.profiles[user: $0] != nil }
+            found.spellings.contains { state.profiles[user: $0] != nil }
         }
         findings.listEntries = control.registry.readableEntries(among: keys)
-        findings.deadLetters = try await deadLetterCount(of: userKeys)
+        findings.deadLetters = try await deadLetterCount(of: found.userKeys)
         if hasRoomForValues {
-            let mailboxes = Set(traces.mailboxes + [searchKey].compactMap(\.self))
-            findings.paymentsOfOthers = try await payments(with: mailboxes, except: Set(userKeys))
+            let mailboxes = Set(traces.mailboxes + found.searchKeys)
+            findings.paymentsOfOthers = try await payments(with: mailboxes, except: Set(found.userKeys))
         }
         return (keys, findings)
     }
@@ -121,10 +146,10 @@ extension PrivacyService {
         }
         guard searchesDetail, let detail = subject.detail else { return [] }
         var guests: [TransactionView] = []
-        var cursor: TransactionCursor?
+        var searches: [(value: String, cursor: TransactionCursor?)] = subject.values.map { ($0, nil) }
         var seen = 0
-        repeat {
-            let page = try await payments(with: detail, subject.text, after: cursor)
+        while let search = searches.popLast() {
+            let page = try await payments(with: detail, search.value, after: search.cursor)
             guests += page.records.filter(\.transaction.userID.isEmpty)
             // The payments of the account with this id do not count, because it is erased by its id.
             seen += page.records.count { !subject.mayBeID || $0.transaction.userID != subject.text }
@@ -133,18 +158,9 @@ extension PrivacyService {
                     "is in more than \(Self.maximumGuestPayments) payments, so it is not one guest's \(detail.noun)"
                 throw .invalid([InvalidField(field: "id", reason: reason)])
             }
-            cursor = page.next
-        } while cursor != nil
+            if let next = page.next { searches.append((search.value, next)) }
+        }
         return guests
-    }
-
-    /// The names in the newest transfers to the customer.
-    private func names(ofPayee id: String) async throws(BackendError) -> Set<String> {
-        var query = TransactionQuery(TransactionFilter())
-        query.filter.merchantID = id
-        query.limit = Self.paymentsRead
-        let payments = try await coordinator.payments.transactions(query).records.map(\.transaction)
-        return Set(payments.filter { $0.channel == PaymentChannel.transfer.name }.map(\.merchant))
     }
 
     private func deadLetterCount(of userKeys: [UInt64]) async throws(BackendError) -> Int {

@@ -154,7 +154,10 @@ public struct PrivacyService: LedgerService {
         if cursor == nil, subject.mayBeID {
             export.profile = try await coordinator.labels.userProfile(userID, consistency: .linearizable)
             if let hold = try await coordinator.control().privacy.hold(of: keys) { export.hold = try view(hold) }
-            export.lists = try await coordinator.lists.lists(ofUser: userID)
+        }
+        let control = try await coordinator.control()
+        if cursor == nil, subject.mayBeID || control.clusterVersion >= .v0_6 {
+            export.lists = try await coordinator.lists.lists(withEntries: identify(subject, in: control).keys)
         }
         var position = EntryPosition.start
         switch cursor {
@@ -190,14 +193,16 @@ public struct PrivacyService: LedgerService {
             pages.append(try await coordinator.payments.transactions(query))
         }
         if let detail = subject.detail, !subject.mayBeID || coordinator.clusterVersion >= .v0_6 {
-            let page = try await payments(with: detail, subject.text, after: cursor)
-            pages.append(Page(page.records.filter(\.transaction.userID.isEmpty), next: page.next))
+            for value in subject.values {
+                let page = try await payments(with: detail, value, after: cursor)
+                pages.append(Page(page.records.filter(\.transaction.userID.isEmpty), next: page.next))
+            }
         }
         func place(_ cursor: TransactionCursor) -> (Int64, TransactionID) { (cursor.occurredAtMicroseconds, cursor.id) }
         func place(_ view: TransactionView) -> (Int64, TransactionID) {
             (view.transaction.occurredAtMicroseconds, view.id)
         }
-        // Both lists are complete down to the later of their ends.
+        // All lists are complete down to the latest of their ends.
         let next = pages.compactMap(\.next).max { place($0) < place($1) }
         let payments = pages.flatMap(\.records).filter { view in next.map { place(view) >= place($0) } ?? true }
         export.payments = payments.sorted { place($0) > place($1) }

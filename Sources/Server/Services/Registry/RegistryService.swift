@@ -148,8 +148,10 @@ public struct RegistryService: LedgerService {
                     InvalidField(field: "name", reason: "must be 1 to 64 of a-z, 0-9 and _, beginning with a letter")
                 ])
             }
+            let stored = try await current().registry.list(name)
+            let (entries, erased) = lists.separatingErased(entries, in: stored?.kind == kind ? stored : nil)
             try lists.refusePlaceholders(among: entries, kind)
-            let values = try lists.values(entries, kind)
+            let values = try lists.values(entries, kind) + erased
             return (
                 .putList(
                     name: name, kind: kind, description: description, values: values,
@@ -161,6 +163,7 @@ public struct RegistryService: LedgerService {
                 throw .notFound(what: "list \"\(name)\"")
             }
             let details = lists.details(reason: reason, until: until)
+            let entries = lists.separatingErased(entries, in: nil).readable
             try lists.refusePlaceholders(among: entries, kind)
             var values = try lists.values(entries, kind)
             if details != ListEntryDetails(), let list = registry.list(name) {
@@ -168,9 +171,9 @@ public struct RegistryService: LedgerService {
             }
             return (.addToList(name: name, values: values, details: details), nil)
         case .removeFromList(let name, let entries):
-            return (
-                .removeFromList(name: name, keys: try lists.ownKeys(entries, in: try await lists.storedList(name))), nil
-            )
+            let list = try await lists.storedList(name)
+            let (entries, erased) = lists.separatingErased(entries, in: list)
+            return (.removeFromList(name: name, keys: try lists.ownKeys(entries, in: list) + erased.map(\.key)), nil)
         case .deleteList(let name): return (.deleteList(name: name), nil)
         case .block(let kind, let value, let reason, let until):
             try await lists.checkKnown(kind)

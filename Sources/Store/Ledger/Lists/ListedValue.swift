@@ -139,6 +139,9 @@ extension DetectionRegistry {
         for list in lists.values.indices { lists.values[list].values.replaceTexts(replace) }
     }
 
+    /// The reserved ones included.
+    package var allListNames: [String] { Array(lists.keys) }
+
     /// The number of entries that have one of these keys, with a text that no erasure has removed.
     package func readableEntries(among keys: [UInt64]) -> Int {
         lists.values.reduce(0) { count, list in count + keys.count { list[$0]?.value.sealed.isEmpty == false } }

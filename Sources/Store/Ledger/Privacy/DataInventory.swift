@@ -72,6 +72,11 @@ public enum DataInventory {
             name: "dead letters", stores: [.table("dead_letters")], export: .keys(["dead_letters"]), erasure: .atOnce,
             retention: .byPolicy),
         Place(
+            name: "dead letters of guests", stores: [.table("dead_letters")], export: .nothing,
+            erasure: .leaves(
+                "Dead letters that name neither the customer's id nor one of the payments stay, encrypted."),
+            retention: .byPolicy),
+        Place(
             name: "the customer's profile and counters",
             stores: [.records("user"), .records("cells"), .records("inheritedCells"), .records("defrauded")],
             export: .keys(["profile"]), erasure: .atOnce, retention: .byPolicy),
@@ -97,7 +102,7 @@ public enum DataInventory {
             name: "the index of ids",
             stores: [
                 .records("id"), .records("key"), .records("labelNumber"), .records("tombstone"),
-                .table("idempotency_keys"),
+                .table("idempotency_keys"), .table("tombstones"),
             ], export: .nothing,
             erasure: .leaves(
                 "The payments' ids, and keyed hashes of the customer and the references, keep them from being stored again."

@@ -1,6 +1,6 @@
 import Basics
-import Detection
-import Security
+package import Detection
+package import Security
 
 /// Keeps erased payments from being stored again, whichever way they come and however many erasures have followed.
 ///
@@ -14,7 +14,7 @@ import Security
 ///
 /// A payment that is newer than the last erasure, and has a new id and new references, costs no further look-up.
 extension LedgerState {
-    func wasErased(_ record: ProposedRecord, _ sealer: Sealer) -> Bool {
+    package func wasErased(_ record: ProposedRecord, _ sealer: Sealer) -> Bool {
         guard let newest = control.privacy.erasures.last else { return false }
         if isErasedName(RecordKey(record.id), of: record) { return true }
         for reference in record.references where isErasedName(RecordKey(reference), of: record) { return true }
@@ -60,7 +60,26 @@ extension LedgerState {
     }
 }
 
+/// A tombstone as PostgreSQL has it. Nothing reads those rows but a node that computes its state again.
+package struct StoredTombstone: Sendable {
+    package let key: RecordKey
+    let erasedAtMicroseconds: Int64
+
+    package init(_ key: RecordKey, erasedAtMicroseconds: Int64) {
+        self.key = key
+        self.erasedAtMicroseconds = erasedAtMicroseconds
+    }
+}
+
 extension Records {
+    /// Adds stored tombstones to the index. An entry that the index has already stays.
+    package mutating func index(_ tombstones: [StoredTombstone]) {
+        prefetch(tombstones.map(\.key))
+        for tombstone in tombstones where self[entry: tombstone.key] == nil {
+            self[entry: tombstone.key] = IndexEntry(content: 0, lifetime: .erased(at: tombstone.erasedAtMicroseconds))
+        }
+    }
+
     /// - Parameter deletions: `PrivacyState.deletions` after the erasures. The index's entries from before it are erased.
     mutating func insertTombstones(of erasures: some Sequence<Erasure>, deletions: UInt64) {
         for erasure in erasures {
@@ -80,7 +99,7 @@ extension Records {
 
 extension RecordKey {
     /// The customer's key is hashed again, so that the tombstone leads to nothing else that has that key.
-    fileprivate init(tombstoneOf key: UInt64) {
+    package init(tombstoneOf key: UInt64) {
         let digest = SHA256Digest(of: key.encoded).bytes
         self.init(.tombstone, digest.prefix(MemoryLayout<UInt64>.size).reduce(0) { $0 << UInt8.bitWidth | UInt64($1) })
     }

@@ -16,11 +16,14 @@ package struct CustomerValues: Sendable {
     private static let shortestTextInReasons = 5
     /// A name or an address in a reason has at most so many words.
     private static let longestPhrase = 12
+    private static let digitsOfPhoneNumber = 7
     private static let mailboxesKept = 8
 
     private let blindIndex: BlindIndex
     private var identifying: Set<UInt64> = []
     private var others: Set<UInt64> = []
+    /// Numbers that mean the customer in a reason, but may mean anything as an entry.
+    private var namedInReasons: Set<UInt64> = []
     /// The `SharedDetail.searchKey` of the customer's first few e-mail addresses.
     package private(set) var mailboxes: [UInt64] = []
 
@@ -36,7 +39,12 @@ package struct CustomerValues: Sendable {
     }
 
     package mutating func add(_ payment: Transaction, id: TransactionID) {
-        for text in payment.references + [id.description] { add(identifying: text) }
+        add(identifying: id.description)
+        for reference in payment.references {
+            // The entry 1001 is more likely a postcode than the order 1001.
+            reference.allSatisfy(\.isNumber)
+                ? namedInReasons.formUnion(keys(of: reference)) : add(identifying: reference)
+        }
         if let device = payment.deviceID {
             add(identifying: device)
             identifying.insert(blindIndex.index(device, in: .device))
@@ -49,6 +57,9 @@ package struct CustomerValues: Sendable {
         for field in payment.fields.all where field.form != .boolean {
             guard let detail = SharedDetail(field: field.name) else {
                 others.formUnion(keys(of: field.value))
+                if field.value.count(where: \.isNumber) >= Self.digitsOfPhoneNumber {
+                    namedInReasons.formUnion(keys(of: field.value))
+                }
                 continue
             }
             add(identifying: field.value)
@@ -62,7 +73,7 @@ package struct CustomerValues: Sendable {
     private func keys(of text: String) -> [UInt64] {
         let hash = blindIndex.field
         let exact = hash.key(of: ArraySlice(text.utf8))
-        let small = SharedDetail.address.searchKey(of: text, hash)
+        let small = hash.key(of: ArraySlice(text.utf8).lowercased)
         return text.utf8.contains(UInt8(ascii: "@"))
             ? [exact, small, SharedDetail.email.searchKey(of: text, hash)] : [exact, small]
     }
@@ -86,7 +97,9 @@ package struct CustomerValues: Sendable {
             for last in words.indices[first...].prefix(Self.longestPhrase) {
                 let phrase = words[first...last].joined(separator: " ").trimmingPunctuation
                 guard phrase.count >= Self.shortestTextInReasons else { continue }
-                if keys(of: phrase).contains(where: identifying.contains) { return [reason.key] }
+                if keys(of: phrase).contains(where: { identifying.contains($0) || namedInReasons.contains($0) }) {
+                    return [reason.key]
+                }
             }
         }
         return []
