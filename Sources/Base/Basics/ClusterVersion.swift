@@ -44,9 +44,10 @@ public enum ClusterVersion: UInt8, ByteCodable, CaseIterable, Comparable, Sendab
         // Entries of payments may have outcomes and labels. The state has the bookmarks of jobs.
         // Only the state finds a payment by its reference.
         case .v0_5: [.log: 6, .state: 6, .schema: 7]
-        // The stored rules are in one language. The state has the history of rates, and tombstones of erasures.
+        // The stored rules are in one language. The state has the history of rates, and tombstones of erasures,
+        // which have a table too.
         // Log and tables have each payment's ruling, and no text or amount of it unencrypted.
-        case .v0_6: [.log: 7, .state: 7, .schema: 8]
+        case .v0_6: [.log: 7, .state: 7, .snapshot: 7, .schema: 8]
         }
     }
 

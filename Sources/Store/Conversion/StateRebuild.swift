@@ -9,11 +9,11 @@ package import Security
 
 /// Computes the profiles, counters, alert budgets and the index of a state that is being converted, from its tables.
 ///
-/// It replays the history as a backtest does, and then reads the ids, references and Idempotency-Keys. That may take hours, so
-/// it saves what it has from time to time. The result does not depend on where it was interrupted.
+/// It replays the history as a backtest does, and then reads the ids, references, Idempotency-Keys and tombstones. That may
+/// take hours, so it saves what it has from time to time. The result does not depend on where it was interrupted.
 package struct StateRebuild {
     private enum Stage: UInt8, ByteCodable {
-        case history, payments, keys, done
+        case history, payments, keys, tombstones, done
     }
 
     /// The saves have the format of a checkpoint, but are none of a cluster.
@@ -93,10 +93,15 @@ package struct StateRebuild {
             payments += UInt64(min(rows.count, rowsAtOnce))
             next = rows.count == limit ? rows[rowsAtOnce].id.rawValue : 0
             if rows.count < limit { stage = .keys }
-        } else {
+        } else if stage == .keys {
             let rows = try history.indexedKeys(from: IdempotencyKey(digest: next), limit: limit)
             replay.profiles.records.index([], rows, afterDeletions: deletions)
-            next = rows.last?.key.digest ?? 0
+            next = rows.count == limit ? rows[rowsAtOnce].key.digest : 0
+            if rows.count < limit { stage = .tombstones }
+        } else {
+            let rows = try history.tombstones(from: next, limit: limit)
+            replay.profiles.records.index(rows)
+            next = rows.last?.key.bits ?? 0
             if rows.count < limit { stage = .done }
         }
         try replay.profiles.records.flushIfFull()

@@ -33,6 +33,8 @@ package enum LedgerSchema {
     /// The version from which payments have their rulings, no amount or text of theirs is unencrypted, and links have
     /// their details.
     static let encryptedValuesVersion = 8
+    /// The version from which erasures leave rows in `tombstones`.
+    static let tombstonesVersion = 8
 
     package static let migrations: [Migration] = [
         Migration(
@@ -434,7 +436,10 @@ package enum LedgerSchema {
                     ADD COLUMN sealed_reasons bytea;
                 -- See `StoredFigures`.
                 ALTER TABLE daily_figures ADD COLUMN nonce bigint;
-                END $$
+                END $$;
+                -- See `StoredTombstone`. The key and the kind are those of a `RecordKey`.
+                CREATE TABLE IF NOT EXISTS tombstones (
+                    key uuid NOT NULL, kind smallint NOT NULL, erased_at timestamptz NOT NULL, PRIMARY KEY (key, kind))
                 """),
     ]
 

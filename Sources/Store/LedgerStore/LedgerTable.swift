@@ -20,6 +20,7 @@ package enum LedgerTable: String, CaseIterable, Codable, Sendable {
     case counterFills = "counter_fills"
     case amendments
     case imports
+    case tombstones
 
     /// The tables that members compare in a cluster of this version.
     package static func compared(in version: ClusterVersion) -> [LedgerTable] {
@@ -35,6 +36,7 @@ package enum LedgerTable: String, CaseIterable, Codable, Sendable {
         case .references, .outcomes, .counterFills: LedgerSchema.countersVersion
         case .amendments: LedgerSchema.amendmentsVersion
         case .imports: LedgerSchema.figuresVersion
+        case .tombstones: LedgerSchema.tombstonesVersion
         default: 0
         }
     }
@@ -70,6 +72,7 @@ package enum LedgerTable: String, CaseIterable, Codable, Sendable {
         case .counterFills: "log_index, step"
         case .amendments: "log_index, position, transaction_id, body"
         case .imports: "log_index, name, imported_at, payments, labels, first_at, last_at"
+        case .tombstones: "key, kind, erased_at"
         }
     }
 
@@ -78,6 +81,7 @@ package enum LedgerTable: String, CaseIterable, Codable, Sendable {
         switch self {
         case .transactions: "id"
         case .idempotencyKeys: "key"
+        case .tombstones: "key, kind"
         case .references: "transaction_id, key"
         case .labels, .outcomes, .amendments: "log_index, position"
         case .detectionChanges, .auditLog, .counterFills, .imports: "log_index"

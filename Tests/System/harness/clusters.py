@@ -49,6 +49,7 @@ TABLES = {
     "counter_fills": "log_index",
     "amendments": "log_index, position",
     "imports": "log_index",
+    "tombstones": "key, kind",
 }
 
 
@@ -253,7 +254,7 @@ class Cluster:
         """As it was at an earlier entry, without the product's help. For clusters that have only added rows."""
         digest = hashlib.sha256()
         for table, order in TABLES.items():
-            condition = "true" if order.endswith("key") else f"log_index <= {index}"
+            condition = "true" if order.startswith("key") or order.endswith("key") else f"log_index <= {index}"
             rows = f"SELECT * FROM {table} WHERE {condition} ORDER BY {order}"
             digest.update(piece_lines(table, self.query(f"COPY ({rows}) TO STDOUT (FORMAT binary)")))
         return digest.hexdigest()

@@ -43,7 +43,8 @@ extension ApplyBatch {
         case .expire(let expiry):
             return try connection.expire(expiry, at: entries[0].time, readers)
         case .erase(_, let userKeys, _, let unread):
-            return try connection.erase(userKeys, inFirstForm: unread == nil, &links)
+            return try connection.erase(
+                userKeys, at: entries[entries.count - 1].time, inFirstForm: unread == nil, &links)
         default: return 0
         }
     }

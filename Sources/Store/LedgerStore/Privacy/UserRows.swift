@@ -52,10 +52,13 @@ extension PostgresConnection {
     ///
     /// - Parameter isFirstForm: see `PrivacyChange.erase`.
     func erase(
-        _ userKeys: [UInt64], inFirstForm isFirstForm: Bool, _ links: inout LinkReader
+        _ userKeys: [UInt64], at time: Int64, inFirstForm isFirstForm: Bool, _ links: inout LinkReader
     ) throws(PostgresError) -> Int {
+        let schema = try LedgerSchema.foundVersion(self)
+        let keepsTombstones = schema >= LedgerSchema.tombstonesVersion
+        if keepsTombstones { try insertTombstones(ofUsers: userKeys, at: time) }
         // Dead letters come first, because some name only a payment.
-        let readsAvro = try LedgerSchema.foundVersion(self) >= ClusterVersion.v0_5.version(of: .schema)
+        let readsAvro = schema >= ClusterVersion.v0_5.version(of: .schema)
         let search: DeadLetter.Search = isFirstForm ? .utf8 : readsAvro ? .avroStrings : .wideEncodings
         var letters = UserLetters(of: userKeys, search: search, links, self)
         try letters.deleteAll()
@@ -68,6 +71,7 @@ extension PostgresConnection {
             guard rows.rowCount > 0 else { break }
             let ids = try rows.mapRows { row throws(PostgresError) in try rows.id(row, 0) }
             for row in 0..<rows.rowCount { owners.insert(try rows.bits(row, 1)) }
+            if keepsTombstones { try insertTombstones(ofPayments: ids, at: time) }
             deleted += try deletePayments(ids)
         }
         // Waits for the blocks that the background worker is writing again.

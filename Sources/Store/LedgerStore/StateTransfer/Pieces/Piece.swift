@@ -55,7 +55,7 @@ extension LedgerTable {
     var keyColumn: PieceKey? {
         switch self {
         case .transactions: .id
-        case .idempotencyKeys: .key
+        case .idempotencyKeys, .tombstones: .key
         case .references: .transactionID
         case .streamOffsets: nil
         case .labels, .detectionChanges, .deadLetters, .alerts, .alertReviews, .auditLog, .outcomes, .counterFills,
@@ -78,7 +78,8 @@ extension LedgerTable {
     fileprivate var rowBytes: String {
         switch self {
         case .transactions: "greatest(400, 150 + octet_length(body))"
-        case .idempotencyKeys, .labels, .streamOffsets, .alerts, .references, .outcomes, .counterFills: "150"
+        case .idempotencyKeys, .labels, .streamOffsets, .alerts, .references, .outcomes, .counterFills, .tombstones:
+            "150"
         case .imports: "300"
         case .detectionChanges: "150 + octet_length(change)"
         case .amendments: "150 + octet_length(body)"

@@ -21,6 +21,8 @@ enum SnapshotSection: UInt8 {
     case references, outcomes, counterFills
     /// From format 6 on.
     case amendments, imports
+    /// From format 7 on.
+    case tombstones
     /// From format 5 on, instead of all tables.
     case pieces = 64
     /// From format 6 on, before the tables.
