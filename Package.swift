@@ -162,7 +162,7 @@ let package = Package(
         .shim("CMemoryKeeper"),
         .shim("CScoring"),
         .target(
-            name: "CCrashReport", path: "Sources/C/CCrashReport",
+            name: "CCrashReport", dependencies: ["CMappedFile"], path: "Sources/C/CCrashReport",
             cSettings: hasLibbacktrace ? [.define("HAS_LIBBACKTRACE")] : [],
             linkerSettings: hasLibbacktrace ? [.linkedLibrary("backtrace")] : []),
         .shim("COpenSSLShims", ["COpenSSL"]),
@@ -195,7 +195,8 @@ let package = Package(
         .module("Fraud/Training", ["PaymentTables", "Replay", "COpenBLAS"], optimised: .always),
         .module("Fraud/Replay", ["Detection"], optimised: .always),
         .module("Fraud/Generator", ["Detection"], optimised: .always),
-        .module("Consensus/RaftLog", ["Raft", "Basics", "CChecksum", deque, logging], optimised: .always),
+        .module(
+            "Consensus/RaftLog", ["Raft", "Basics", "CChecksum", "CMappedFile", deque, logging], optimised: .always),
         .module("Consensus/PeerTransport", ["Raft", "Basics", "EventLoop", "COpenSSL", "COpenSSLShims", logging]),
         .module("Consensus/Identity", ["Raft", "Basics", "CChecksum"], optimised: .never),
         .module("Consensus/Replica", ["RaftLog", "Identity", "PeerTransport", deque, logging]),

@@ -96,6 +96,24 @@ package enum FileSystem {
 
     package static func exists(_ path: String) -> Bool { access(path, F_OK) == 0 }
 
+    package static func size(ofFile path: String) -> Int? {
+        var status = stat()
+        return stat(path, &status) == 0 ? status.st_size : nil
+    }
+
+    /// The sum for the files that are directly in the folder; zero if it does not exist.
+    package static func size(ofFilesIn folder: String) -> Int {
+        ((try? names(in: folder)) ?? []).reduce(0) { $0 + (size(ofFile: "\(folder)/\($1)") ?? 0) }
+    }
+
+    /// What this process may still write to the file system. A failure counts as room, because the write will then name it.
+    package static func freeBytes(at path: String) -> Int {
+        var status = statvfs()
+        let unknown = 1 << 60
+        guard statvfs(path, &status) == 0, status.f_blocks > 0 else { return unknown }
+        return min(unknown, Int(clamping: status.f_bavail * status.f_frsize))
+    }
+
     package static func names(in directory: String) throws(FileError) -> [String] {
         guard let stream = opendir(directory) else { throw .lastSystemError(directory, "list") }
         defer { closedir(stream) }

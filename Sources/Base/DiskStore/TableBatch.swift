@@ -38,7 +38,7 @@ struct TableBatch: ~Copyable {
     /// The first tables show how large the others will be. A write that can't fit ends here, and does not fill the disk.
     private mutating func beginTable(partition: Int) throws(FileError) {
         let expectedBytes = try finish().byteCount / max(1, partition) * (StoreKey.partitionCount - partition)
-        guard expectedBytes <= FolderTree.freeBytes(at: folder.path) else { throw .noRoom(folder.path, "write") }
+        guard expectedBytes <= FileSystem.freeBytes(at: folder.path) else { throw .noRoom(folder.path, "write") }
         writer = try TableWriter(TableName(partition: partition, lastWrite: number), keySeed: keySeed, in: folder)
     }
 }

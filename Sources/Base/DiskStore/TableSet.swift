@@ -82,7 +82,7 @@ final class TableSet: Sendable {
         }
         var room = StoreRoom(
             partitionBytes: tables.map(\.byteCount), writeBytes: lastWriteBytes,
-            freeBytes: FolderTree.freeBytes(at: folder.path))
+            freeBytes: FileSystem.freeBytes(at: folder.path))
         var gone: [TableName] = []
         for (name, byteCount) in retired {
             if savedFolders.contains(where: { FileSystem.exists("\($0)/\(name)") }) {

@@ -64,7 +64,7 @@ final class TableStore: KeyValueStore {
             guard mkdir(new, 0o700) == 0 else { throw FileError.lastSystemError(new, "create") }
             for table in tables {
                 try table.makeDurable()
-                try FolderTree.linkOrCopy(table.file.path, to: "\(new)/\(table.name)")
+                try FolderTree.link(table.file.path, to: "\(new)/\(table.name)")
             }
             try FileSystem.replace("\(new)/\(SavedFolder.formatFile)", by: Self.format)
         }

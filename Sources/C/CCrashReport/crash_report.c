@@ -4,6 +4,7 @@
 
 #define _GNU_SOURCE
 #include "crash_report.h"
+#include "mapped_file.h"
 
 #include <inttypes.h>
 #include <signal.h>
@@ -146,6 +147,7 @@ static void finish(int unused) {
 }
 
 static void handle(int number, siginfo_t *information, void *context) {
+    mapped_end_failed_copy(number, information);
     // The look-up itself fails on a stack that is broken.
     if (is_reporting) finish(0);
     while (atomic_flag_test_and_set(&has_crashed)) pause();

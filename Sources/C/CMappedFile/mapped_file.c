@@ -3,21 +3,42 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/fs.h>
 #include <pthread.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdatomic.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
-/// Where the copy that this thread is making goes on after a fault.
-static _Thread_local sigjmp_buf *volatile after_fault;
+/// A copy that a thread is making.
+struct copy {
+    const char *source;
+    size_t count;
+    sigjmp_buf after_fault;
+};
+
+static _Thread_local struct copy *volatile current;
 static struct sigaction earlier;
 
-static void handle(int number, siginfo_t *information, void *context) {
+void mapped_end_failed_copy(int number, const siginfo_t *information) {
+    struct copy *copy = current;
     bool is_from_kernel = information->si_code > 0;
-    if (after_fault && is_from_kernel) siglongjmp(*after_fault, 1);
+    if (number != SIGBUS || !copy || !is_from_kernel) return;
+    // The kernel may report any address in the page that it could not read.
+    uintptr_t page_mask = (uintptr_t)getpagesize() - 1;
+    uintptr_t address = (uintptr_t)information->si_addr;
+    uintptr_t first = (uintptr_t)copy->source & ~page_mask;
+    uintptr_t last = ((uintptr_t)copy->source + copy->count - 1) | page_mask;
+    if (first <= address && address <= last) siglongjmp(copy->after_fault, 1);
+}
+
+static void handle(int number, siginfo_t *information, void *context) {
+    mapped_end_failed_copy(number, information);
     if (earlier.sa_flags & SA_SIGINFO) {
         earlier.sa_sigaction(number, information, context);
     } else {
@@ -38,16 +59,18 @@ void mapped_prepare(void) {
 }
 
 bool mapped_copy(void *target, const void *source, size_t count) {
-    sigjmp_buf jump;
-    if (sigsetjmp(jump, 0) != 0) {
-        after_fault = NULL;
+    struct copy copy;
+    copy.source = source;
+    copy.count = count;
+    if (sigsetjmp(copy.after_fault, 0) != 0) {
+        current = NULL;
         return false;
     }
-    after_fault = &jump;
+    current = &copy;
     atomic_signal_fence(memory_order_seq_cst);
     memcpy(target, source, count);
     atomic_signal_fence(memory_order_seq_cst);
-    after_fault = NULL;
+    current = NULL;
     return true;
 }
 
@@ -70,4 +93,11 @@ bool file_write_back(int descriptor) {
 
 bool file_exchange(const char *one, const char *other) {
     return renameat2(AT_FDCWD, one, AT_FDCWD, other, RENAME_EXCHANGE) == 0;
+}
+
+void file_overwrite_in_place(int directory) {
+    int flags = 0;
+    if (ioctl(directory, FS_IOC_GETFLAGS, &flags) != 0 || (flags & FS_NOCOW_FL)) return;
+    flags |= FS_NOCOW_FL;
+    ioctl(directory, FS_IOC_SETFLAGS, &flags);
 }

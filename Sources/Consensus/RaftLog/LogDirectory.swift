@@ -1,3 +1,4 @@
+internal import CMappedFile
 internal import Glibc
 
 /// The directory of one log, with its lock. Every change of a name is durable when the call returns.
@@ -28,6 +29,8 @@ final class LogDirectory: SegmentStore {
             throw errno == EWOULDBLOCK
                 ? .locked(directory: path) : .system(call: "flock", file: path + "/lock", code: errno)
         }
+        // A segment is prepared so that appending needs no room. On btrfs it would, with each write.
+        file_overwrite_in_place(descriptor)
     }
 
     deinit {

@@ -12,22 +12,11 @@ enum FolderTree {
         try FileSystem.names(in: folder).filter { $0 != "." && $0 != ".." }
     }
 
-    static func size(ofFile path: String) -> Int? {
-        var status = stat()
-        return stat(path, &status) == 0 ? status.st_size : nil
-    }
-
-    /// What this process may still write to the file system. A failure counts as room, because the write will then name it.
-    static func freeBytes(at path: String) -> Int {
-        var status = statvfs()
-        let unknown = 1 << 60
-        guard statvfs(path, &status) == 0, status.f_blocks > 0 else { return unknown }
-        return min(unknown, Int(clamping: status.f_bavail * status.f_frsize))
-    }
-
-    /// For a file that never changes. A copy is durable.
-    static func linkOrCopy(_ source: String, to target: String) throws(FileError) {
-        if link(source, target) != 0 { try copy(source, to: target) }
+    /// For a file that never changes.
+    static func link(_ source: String, to target: String) throws(FileError) {
+        guard Glibc.link(source, target) != 0 else { return }
+        let error = FileError.lastSystemError(target, "make a hard link")
+        throw FileSystem.exists(source) ? error : .damaged(path: source, reason: "it is gone")
     }
 
     static func copy(_ source: String, to target: String) throws(FileError) {

@@ -35,13 +35,13 @@ struct SavedFolder {
         try FileSystem.synchronizeDirectory(of: folder)
     }
 
-    /// Checks the files, and puts them into an empty folder. Tables are linked where that is possible.
+    /// Checks the files, and puts them into an empty folder. Tables are linked.
     func copy(to folder: String) throws(FileError) {
         try checkInventory()
         for name in try fileNames() {
             let source = "\(path)/\(name)"
             let target = "\(folder)/\(name)"
-            try Self.isTable(name) ? FolderTree.linkOrCopy(source, to: target) : FolderTree.copy(source, to: target)
+            try Self.isTable(name) ? FolderTree.link(source, to: target) : FolderTree.copy(source, to: target)
         }
     }
 
@@ -58,7 +58,7 @@ struct SavedFolder {
     private func inventory() throws(FileError) -> [String] {
         try fileNames().map { name throws(FileError) in
             let file = "\(path)/\(name)"
-            if Self.isTable(name) { return "\(name) \(FolderTree.size(ofFile: file) ?? 0)" }
+            if Self.isTable(name) { return "\(name) \(FileSystem.size(ofFile: file) ?? 0)" }
             let bytes = try FileSystem.contents(of: file) ?? []
             return "\(name) \(XXH64(bytes, bytes.count, 0))"
         }

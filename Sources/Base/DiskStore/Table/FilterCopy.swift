@@ -1,12 +1,16 @@
 import Basics
+import Synchronization
 
 /// The filters of a table, verified and in the process's own memory.
 ///
 /// A look-up reads a filter of every table that it passes. A line in the mapping must be copied and verified each time,
 /// which takes longer than the test itself.
 struct FilterCopy: ~Copyable, @unchecked Sendable {
-    /// That is the filter of 1.3 million keys. Larger tables are the oldest few, so copies take at most about 200 MB of any store.
+    /// That is the filter of 1.3 million keys. Larger tables are the oldest few.
     private static let maximumBytes = 2 << 20
+    /// For all copies of the process. Tables that come beyond that read their filters from the mapping.
+    private static let maximumTotalBytes = 200 << 20
+    private static let totalBytes = Atomic(0)
 
     private let lines: UnsafeMutablePointer<IndexLine>
     private let count: Int
@@ -19,7 +23,7 @@ struct FilterCopy: ~Copyable, @unchecked Sendable {
 
     /// Copies nothing of a large table.
     init(of file: MappedFile, _ directory: TableDirectory, seed: UInt64) throws(FileError) {
-        let count = directory.filterLines * IndexLine.byteCount <= Self.maximumBytes ? directory.filterLines : 0
+        let count = Self.reserve(directory.filterLines) ? directory.filterLines : 0
         let room = UnsafeMutableRawPointer.allocate(
             byteCount: count * IndexLine.byteCount, alignment: IndexLine.byteCount)
         let lines = room.bindMemory(to: IndexLine.self, capacity: count)
@@ -36,13 +40,27 @@ struct FilterCopy: ~Copyable, @unchecked Sendable {
             }
         } catch {
             room.deallocate()
+            Self.release(count)
             throw error
         }
         self.lines = lines
         self.count = count
     }
 
-    deinit { lines.deallocate() }
+    deinit {
+        lines.deallocate()
+        Self.release(count)
+    }
+
+    private static func reserve(_ lines: Int) -> Bool {
+        let bytes = lines * IndexLine.byteCount
+        guard bytes <= maximumBytes else { return false }
+        if totalBytes.add(bytes, ordering: .relaxed).newValue <= maximumTotalBytes { return true }
+        release(lines)
+        return false
+    }
+
+    private static func release(_ lines: Int) { totalBytes.subtract(lines * IndexLine.byteCount, ordering: .relaxed) }
 
     var isEmpty: Bool { count == 0 }
 

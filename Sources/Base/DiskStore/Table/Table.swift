@@ -15,7 +15,8 @@ final class Table: Sendable {
     private let filters: FilterCopy
     /// The folder must outlast the table.
     private let folder: WorkingFolder
-    private let isDurable = Atomic(false)
+    /// Nil until the file is flushed for the first time.
+    private let flush = Mutex<Result<Void, FileError>?>(nil)
 
     init(
         _ name: TableName, in folder: WorkingFolder, shared: (filter: SharedFilter, member: SharedFilter.Member)? = nil
@@ -151,11 +152,18 @@ final class Table: Sendable {
         guard lseek(descriptor, 0, SEEK_END) == byteCount else {
             throw .damaged(path: file.path, reason: "it has the wrong size")
         }
-        if isDurable.load(ordering: .relaxed) { return }
-        // The kernel may have dropped the pages that it could not write, and a second attempt would not say so.
-        guard fdatasync(descriptor) == 0 else {
-            throw .damaged(path: file.path, reason: "it can't be flushed: \(String(cString: strerror(errno)))")
+        // A failure is final. The kernel may have dropped the pages that it could not write, and a second attempt would
+        // not say so.
+        let result = flush.withLock { earlier -> Result<Void, FileError> in
+            if let earlier { return earlier }
+            let result: Result<Void, FileError> =
+                fdatasync(descriptor) == 0
+                ? .success(())
+                : .failure(
+                    .damaged(path: file.path, reason: "it can't be flushed: \(String(cString: strerror(errno)))"))
+            earlier = result
+            return result
         }
-        isDurable.store(true, ordering: .relaxed)
+        try result.get()
     }
 }
