@@ -272,6 +272,33 @@ node_get() {
         -H @"$BASE/keys/operator.header" "$(node_url "$1")$2"
 }
 
+# Fails if the node has ended, and shows why.
+need_running() {
+    find_node "$1" && return
+    tail -n 20 "$(node_directory "$1")/log" >&2
+    fail "node $1 has stopped; its log is $(node_directory "$1")/log"
+}
+
+# Waits until a node has accepted its configuration and its data directory. It then listens for the other nodes.
+wait_listening() {
+    local end=$((SECONDS + 60))
+    until (: <>"/dev/tcp/127.0.0.1/$(peer_port "$1")") 2>/dev/null || ((SECONDS >= end)); do
+        need_running "$1"
+        pause 0.05
+    done
+    need_running "$1"
+}
+
+# Waits a few seconds for a node that answers to accept its database. It may also run without one.
+wait_connected() {
+    local end=$((SECONDS + 5))
+    until [[ $(node_get "$1" /cluster 2>/dev/null) == *'"state":"connected"'* ]] || ((SECONDS >= end)); do
+        need_running "$1"
+        pause 0.05
+    done
+    need_running "$1"
+}
+
 # Waits until a node answers. The first nodes that start cannot answer before a majority runs.
 wait_answer() {
     local number last running=0 end=$((SECONDS + 60)) said=$SECONDS
@@ -279,6 +306,7 @@ wait_answer() {
         if find_node "$number"; then running=$((running + 1)); fi
     done
     if ((2 * running <= ${#NODES[@]})); then
+        wait_listening "$1"
         say "node $1 answers as soon as a majority of the nodes runs"
         return
     fi
@@ -299,6 +327,7 @@ wait_answer() {
         fi
         pause 0.05
     done
+    wait_connected "$1"
 }
 
 # Prints what a node has last said of a conversion. That takes as long as its payments need, and reports every few seconds.
@@ -316,10 +345,7 @@ wait_ready() {
     local number last began=$SECONDS end=$((SECONDS + 120)) said=$SECONDS
     for number in "$@"; do
         until is_ready "$number"; do
-            if ! find_node "$number"; then
-                tail -n 20 "$(node_directory "$number")/log" >&2
-                fail "node $number has stopped; its log is $(node_directory "$number")/log"
-            fi
+            need_running "$number"
             if ((SECONDS >= end)); then
                 tail -n 20 "$(node_directory "$number")/log" >&2
                 fail "node $number is not ready after $((SECONDS - began)) s; its log is $(node_directory "$number")/log"

@@ -37,6 +37,7 @@ extension ClusterStatus.Problem {
 
         // The following concern the whole cluster.
         case noLeader = "no_leader"
+        case notStoring = "not_storing"
         case memberAway = "member_away"
         case twoVoters = "two_voters"
         case observing
@@ -45,7 +46,9 @@ extension ClusterStatus.Problem {
         case noBackup = "no_backup"
         case backup, retention, paused
 
-        fileprivate var endsProtection: Bool { [.tokenRefused, .noLeader, .observing, .noPayments].contains(self) }
+        fileprivate var endsProtection: Bool {
+            [.tokenRefused, .noLeader, .notStoring, .observing, .noPayments].contains(self)
+        }
 
         fileprivate var nextStep: String {
             switch self {
@@ -71,6 +74,7 @@ extension ClusterStatus.Problem {
                 "Give the checkout a new token for that subject, from `redoubt token mint --role ingest`. "
                     + "A node that does not get it stops warning a day later."
             case .noLeader: "Start the nodes that don't run, and check the network between them."
+            case .notStoring: "Correct the other problems that the nodes show, or read that node's log."
             case .memberAway:
                 "Start that node, or check its network. If it is gone for good, run `redoubt cluster replace`."
             case .twoVoters: "Add a third node."

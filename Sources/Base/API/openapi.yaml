@@ -5013,7 +5013,7 @@ components:
       type: object
       required: [kind, detail, takes_out_of_service]
       properties:
-        kind: { type: string, examples: [log_disk, state, database, clock, content, unchecked, lock, log_time, one_device, one_ip, shard, kafka, state_room, disk_room, job, token_refused, token_expires, no_leader, member_away, two_voters, observing, no_model, no_payments, no_backup, backup, retention, paused] }
+        kind: { type: string, examples: [log_disk, state, database, clock, content, unchecked, lock, log_time, one_device, one_ip, shard, kafka, state_room, disk_room, job, token_refused, token_expires, no_leader, not_storing, member_away, two_voters, observing, no_model, no_payments, no_backup, backup, retention, paused] }
         detail: { type: string }
         next_step: { type: string, description: What to do about it. }
         takes_out_of_service: { type: boolean, description: The node is not ready and does not lead. }

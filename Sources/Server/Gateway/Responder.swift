@@ -239,7 +239,11 @@ final class Responder: Sendable {
     }
 
     func metrics() async -> Reply {
-        await detectionMetrics.update(from: services, counters: try? counters(consistency: .local))
+        await services.coordinator.measuring {
+            // A node that is stopping, is no member, or waits for its disk, keeps the last values.
+            guard let counters = try? await counters(consistency: .local) else { return }
+            await detectionMetrics.update(from: services, counters: counters)
+        }
         return Reply(.ok, registry.exposition(), contentType: PrometheusText.contentType)
     }
 }

@@ -1,5 +1,6 @@
 import Basics
 import Foundation
+import Ledger
 import LedgerStore
 package import Raft
 import Replica
@@ -24,6 +25,8 @@ package struct DataDirectory: Sendable {
     private var incomplete: String { path + "/incomplete" }
     /// This file exists if the node must begin a new life at the next start. It contains the reason.
     private var givenUp: String { path + "/given-up" }
+    /// This file brings the reason for a withdrawal across the restart of the process.
+    private var withdrawn: String { path + "/withdrawn" }
     /// This file exists while the node's tables are known to be damaged. It says how.
     var damaged: String { path + "/damaged" }
     /// This file exists from the finding of damage in the state's store until a start has a sound state. It says how.
@@ -60,10 +63,11 @@ package struct DataDirectory: Sendable {
     }
 
     /// Renames a damaged checkpoint. It is kept for investigation but not used.
-    func setAside(_ error: FileError) {
-        guard case .damaged(let path, _) = error else { return }
-        try? FileManager.default.removeItem(atPath: path + ".damaged")
-        try? FileManager.default.moveItem(atPath: path, toPath: path + ".damaged")
+    func setAside(checkpoint path: String) throws {
+        try FileSystem.remove(LedgerCheckpoint.sparePath(of: path))
+        guard rename(path, path + ".damaged") == 0 || errno == ENOENT else {
+            throw FileError.lastSystemError(path, "rename")
+        }
     }
 
     var stateDamage: String? {
@@ -97,6 +101,28 @@ package struct DataDirectory: Sendable {
 
     var hasLog: Bool { !((try? FileManager.default.contentsOfDirectory(atPath: log)) ?? []).isEmpty }
 
+    /// The size of the newest checkpoint's records.
+    var recordBytes: Int {
+        guard let newest = try? LedgerCheckpoint.paths(in: checkpoints).first else { return 0 }
+        return FileSystem.size(ofFilesIn: LedgerCheckpoint.recordFolder(of: newest))
+    }
+
+    /// Checkpoints share the state's files. As copies, each would need the room of the whole state.
+    func checkHardLinks() throws {
+        let link = checkpoints + "/link-test"
+        let file = Self.state(in: path) + "/link-test"
+        defer { for name in [link, file] { unlink(name) } }
+        unlink(link)
+        // A full disk is reported elsewhere.
+        guard FileManager.default.createFile(atPath: file, contents: nil), Glibc.link(file, link) != 0,
+            [EXDEV, EPERM, ENOTSUP].contains(errno)
+        else { return }
+        throw NodeFault.dataDirectory(
+            path: path,
+            reason: "no hard link can be made from its folder state to its folder checkpoints: put both on one file "
+                + "system that has hard links, such as ext4 or XFS")
+    }
+
     var hasLogOnStatesDisk: Bool { Self.device(of: log) == Self.device(of: Self.state(in: path)) }
 
     private static func device(of path: String) -> dev_t? {
@@ -110,6 +136,15 @@ package struct DataDirectory: Sendable {
     }
     func giveUp(because reason: String) throws { try FileSystem.replace(givenUp, by: Array(reason.utf8)) }
 
+    func withdraw(because reason: String) throws { try FileSystem.replace(withdrawn, by: Array(reason.utf8)) }
+
+    /// Why the node has withdrawn; nil if it has not. The next start looks again, because the cause may be corrected by then.
+    func removeWithdrawal() throws -> String? {
+        guard let reason = try FileSystem.contents(of: withdrawn) else { return nil }
+        try FileSystem.removeDurably(withdrawn)
+        return String(decoding: reason, as: UTF8.self)
+    }
+
     var isIncomplete: Bool { FileSystem.exists(incomplete) }
     /// Durable when it returns.
     func setIncomplete(_ isIncomplete: Bool) throws {
@@ -118,6 +153,13 @@ package struct DataDirectory: Sendable {
 
     /// `Membership.none` if no members are known.
     var knownMembers: Membership { members.read()?.members ?? .none }
+
+    /// Whether no other node has a vote, by the newest committed members.
+    func isOnlyVoter(_ configuration: NodeConfiguration) -> Bool {
+        let known = knownMembers
+        guard known != .none || !configuration.joins else { return false }
+        return (known == .none ? configuration.founding : known).voters.map(\.number) == [configuration.nodeID.number]
+    }
 
     /// Replaces newer members too, because an operator has decided it.
     func setMembers(_ membership: Membership, index: LogIndex) throws { try members.write(membership, index: index) }
@@ -152,7 +194,7 @@ package struct DataDirectory: Sendable {
     func beginRestore() throws {
         try FileSystem.replace(restoring, by: [])
         for directory in [log, checkpoints] { remove(in: directory) { $0 != "." && $0 != ".." } }
-        for file in [identity, register, maintenance, givenUp, damaged, stateDamaged, path + "/installing"] {
+        for file in [identity, register, maintenance, givenUp, withdrawn, damaged, stateDamaged, path + "/installing"] {
             try FileSystem.remove(file)
         }
     }

@@ -31,11 +31,12 @@ struct NodeBackend: GatewayBackend, NodePart {
     let scheduler: BackupScheduler?
     let space: DiskSpace
     let stateWatch: StateWatch
+    let storingWatch: StoringWatch
     let shardWatch: ShardWatch
     let leaderJobs: LeaderJobs
     let checkoutTokens = CheckoutTokens()
 
-    var clusterProblems: ClusterProblems { ClusterProblems(core: core, scheduler: scheduler) }
+    var clusterProblems: ClusterProblems { ClusterProblems(core: core, storing: storingWatch, scheduler: scheduler) }
 
     var mayLackStreamedPayments: Bool { streams?.worker.report.backlog?.problem != nil }
 
@@ -97,6 +98,9 @@ struct NodeBackend: GatewayBackend, NodePart {
         if overview.disk == .full { found.append(.init(.logDisk, "the log's disk is full", takesOutOfService: true)) }
         if let detail = core.stateProblem { found.append(.init(.state, detail, takesOutOfService: true)) }
         let progress = store.progress
+        if let misfit = progress.misfit {
+            found.append(.init(.database, misfit, takesOutOfService: true, nextStep: DatabaseFit.nextStep))
+        }
         let obstacle =
             progress.obstacle ?? (progress.state != .ready && space.isDatabaseFull ? "PostgreSQL's disk is full" : nil)
         if let obstacle { found.append(.init(.database, obstacle, takesOutOfService: true)) }

@@ -38,9 +38,10 @@ final class NodeCore: Sendable {
 
     init(
         _ configuration: NodeConfiguration, identity: NodeIdentity, directory: DataDirectory, history: History,
-        installation: SnapshotInstallation, loop: EventLoop, sealer: Sealer, blindIndex: BlindIndex, end: ProcessEnd,
+        installation: SnapshotInstallation, loop: EventLoop, sealer: Sealer, blindIndex: BlindIndex, fit: DatabaseFit,
         logger: Logger
     ) throws {
+        let end = fit.end
         self.configuration = configuration
         self.directory = directory
         self.history = history
@@ -56,8 +57,8 @@ final class NodeCore: Sendable {
             logOptions, onDurable: { listener.persisted($0) }, onFailure: { end.fail($0) })
         self.log = log
         let recovery = StateRecovery(configuration, end: end)
-        let initial = try recovery.newestState(founding: identity.founding)
-        let lost = try recovery.finish(with: initial, logBase: recovered.baseIndex, history: history)
+        let (initial, lost) = try recovery.start(
+            founding: identity.founding, logBase: recovered.baseIndex, history: history)
         lostState = lost
         let committed = lost?.index ?? initial.index
         try Self.check(recovered, against: committed, logger)
@@ -71,7 +72,7 @@ final class NodeCore: Sendable {
         store = try LedgerStore(
             identity: LedgerStoreIdentity(clusterID: configuration.clusterID, nodeID: configuration.nodeID),
             options: storeOptions, sealer: sealer, blindIndex: blindIndex, logger: logger,
-            events: Self.storeEvents(log, installation, end)
+            events: fit.storeEvents(log, installation, keepsVoting: true)
         ) { from, through, maxBytes in try log.entries(from: from, through: through, maxBytes: maxBytes) }
 
         replica = Replica(
@@ -88,7 +89,7 @@ final class NodeCore: Sendable {
             replica: replica, store: store,
             checkpoints: CheckpointWriter(
                 directory: directory.checkpoints, clusterID: configuration.clusterID, last: initial.index,
-                logBase: recovered.baseIndex, pace: pace, logger: logger),
+                logBase: recovered.baseIndex, pace: pace, logger: logger, onDamage: recovery.storage.onFailure),
             sealer: sealer, blindIndex: blindIndex, initial: initial,
             options: options, logger: logger,
             onFailure: { error in
@@ -114,15 +115,20 @@ final class NodeCore: Sendable {
     /// Why the state takes no changes; nil if it does.
     var stateProblem: String? { lostState?.problem ?? coordinator.checkpoints.stateProblem }
 
-    /// Begins a new life, which gets the state from the leader. Does nothing unless the state is lost.
-    func giveUpLostState() {
-        guard lostState != nil else { return }
-        end.giveUpState(because: "its state is lost, and the other members are well")
+    /// What this node can get only from the leader, in a new life; nil if it lacks nothing like that.
+    var lostData: String? { lostState?.problem ?? store.progress.misfit }
+
+    /// To be called when the leader has said that the other members are well.
+    func giveUpLostData() {
+        guard let lostData else { return }
+        // The damaged records would take the room that the new ones need.
+        if lostState != nil { try? LedgerCheckpoint.removeOld(in: directory.checkpoints, keeping: 0) }
+        end.beginNewLife(because: lostData)
     }
 
     static func check(_ recovered: RecoveredLog, against checkpoint: LogIndex, _ logger: Logger) throws {
         guard recovered.baseIndex <= checkpoint else {
-            throw NodeFault.checkpointMissing(logStartsAfter: recovered.baseIndex, checkpoint: checkpoint)
+            throw NodeFault.checkpointMissing(logStartsAfter: recovered.baseIndex)
         }
         guard checkpoint <= recovered.lastIndex else {
             throw NodeFault.logBehindCheckpoint(logEndsAt: recovered.lastIndex, checkpoint: checkpoint)
@@ -133,24 +139,6 @@ final class NodeCore: Sendable {
                 "first": "\(recovered.baseIndex.next)", "entries": "\(recovered.outlines.count)",
                 "term": "\(recovered.hardState.term)", "checkpoint": "\(checkpoint)",
             ])
-    }
-
-    /// If the database and the log contradict each other, the node begins a new life.
-    static func storeEvents(
-        _ log: RaftLog, _ installation: SnapshotInstallation, _ end: ProcessEnd
-    ) -> LedgerStoreEvents {
-        LedgerStoreEvents(
-            onApplied: { applied in
-                guard applied > log.lastIndex, !installation.isDatabaseAhead else { return }
-                end.beginNewLife(
-                    because: "PostgreSQL has applied entry \(applied), the log ends at \(log.lastIndex)")
-            },
-            onFatal: { error in
-                if case .logUnreadable(let from, _) = error, from < log.firstIndex {
-                    end.beginNewLife(because: "PostgreSQL needs entry \(from), the log begins at \(log.firstIndex)")
-                }
-                end.fail(error)
-            })
     }
 
     func stop() async {

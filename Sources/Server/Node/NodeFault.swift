@@ -7,19 +7,23 @@ import Raft
 /// Why a node can't start.
 enum NodeFault: Error, CustomStringConvertible {
     /// The log was compacted beyond the newest readable checkpoint, so this node lacks the profiles in between.
-    case checkpointMissing(logStartsAfter: LogIndex, checkpoint: LogIndex)
+    case checkpointMissing(logStartsAfter: LogIndex)
     /// The log lacks entries that were committed and applied: it was lost or replaced by an older copy. A vote with it
     /// could undo acknowledged changes.
     case logBehindCheckpoint(logEndsAt: LogIndex, checkpoint: LogIndex)
     /// There is a log but no identity file.
     case identityMissing(path: String)
     case dataDirectory(path: String, reason: String)
+    /// The only founder has an empty data directory, but its database has entries.
+    case emptyDataDirectory(path: String, applied: LogIndex)
+    /// The node would have to get its data from another voter, and there is none.
+    case noOtherCopy(reason: String)
     case recoveryBeforeConversion
 
     var description: String {
         switch self {
-        case .checkpointMissing(let base, let checkpoint):
-            "the log starts after \(base), but the newest readable checkpoint is at \(checkpoint): "
+        case .checkpointMissing(let base):
+            "the log starts after \(base), but no checkpoint since can be read: "
                 + "the checkpoint files of this node's data directory are damaged or missing. "
                 + "If no other node has the data, restore a backup"
         case .logBehindCheckpoint(let last, let checkpoint):
@@ -33,6 +37,13 @@ enum NodeFault: Error, CustomStringConvertible {
                 + "has stored it, start it once with that program, and then with this one"
         case .dataDirectory(let path, let reason):
             "data_directory \(path): \(reason)"
+        case .emptyDataDirectory(let path, let applied):
+            "the data directory \(path) is empty, but the database holds this cluster's entries through \(applied). "
+                + "Nothing was changed. Check that the disk is mounted, and the setting data_directory. If the data "
+                + "directories of all nodes are lost, keep the database, and restore a backup into another"
+        case .noOtherCopy(let reason):
+            "\(reason). No other node has a copy, so nothing was changed. \(DatabaseFit.nextStep) "
+                + "If the right data is lost, restore a backup"
         }
     }
 }
@@ -50,7 +61,18 @@ struct ProcessEnd: Sendable {
         _exit(Self.exitStatus)
     }
 
-    /// Restarts the process, which then moves its data aside and asks to be admitted.
+    /// Restarts the process, which then neither votes nor changes anything, and asks the leader for a new life.
+    func withdraw(because reason: String) -> Never {
+        logger.critical("this node withdraws", metadata: ["reason": "\(reason)"])
+        do {
+            try directory.withdraw(because: reason)
+        } catch {
+            fail(error)
+        }
+        restart()
+    }
+
+    /// Restarts the process, which then moves its data aside and asks to be admitted. Only the leader can allow that.
     func beginNewLife(because reason: String) -> Never {
         logger.critical("this life of the node is over", metadata: ["reason": "\(reason)"])
         do {
@@ -70,6 +92,12 @@ struct ProcessEnd: Sendable {
             fail(error)
         }
         restart()
+    }
+
+    /// The kernel names a process after its file, which is `exe` after a restart. Monitoring may look for the name.
+    static func restoreName() {
+        let name = URL(fileURLWithPath: CommandLine.arguments[0]).lastPathComponent
+        try? name.write(toFile: "/proc/self/comm", atomically: false, encoding: .utf8)
     }
 
     /// Replaces the process by a new one with the same arguments.

@@ -63,6 +63,7 @@ public enum NodeService {
         redoubt_report_crashes(configuration.nodeID.number, configuration.logFormat == .json)
         MetricsSystem.bootstrap(metrics)
         let logger = Logger(label: "redoubt")
+        ProcessEnd.restoreName()
         MemoryKeeper.start(logger: logger)
         let reloader = Reloader(configuration, path: configurationPath, log: log, metrics: metrics, logger: logger)
         do {
@@ -91,6 +92,7 @@ public enum NodeService {
         guard !directory.isBeingRestored else {
             throw NodeFault.dataDirectory(path: directory.path, reason: "a restore is unfinished: run it again")
         }
+        try directory.checkHardLinks()
         directory.removeForgottenSnapshots()
         try await RecoveredTimeline.beginIfAnnounced(configuration, in: directory, keys: ring, logger: logger)
         let installation = SnapshotInstallation(dataDirectory: directory.path)
@@ -107,7 +109,8 @@ public enum NodeService {
         let watching = Task { await certificates.run() }
         let serviceManager = ServiceManager.ofThisProcess(logger: logger)
         serviceManager?.report("this node waits for the other members", hasStarted: false)
-        let outcome = try await bootClaimDriver.settle()
+        let fit = DatabaseFit(configuration: configuration, end: end, serviceManager: serviceManager)
+        let outcome = try await bootClaimDriver.settle(fit)
         serviceManager?.report("this node opens its log and its PostgreSQL", hasStarted: false)
         let node = outcome.identity.node
         history.record(
@@ -117,19 +120,22 @@ public enum NodeService {
 
         let conversion = NodeConversion(
             configuration: configuration, identity: outcome.identity, installation: installation, history: history,
-            driver: bootClaimDriver, sealer: sealer, end: end, serviceManager: serviceManager)
+            driver: bootClaimDriver, sealer: sealer, fit: fit)
         try await conversion.runIfNeeded()
         let core = try NodeCore(
             configuration, identity: outcome.identity, directory: directory, history: history,
-            installation: installation, loop: loop, sealer: sealer, blindIndex: blindIndex, end: end, logger: logger)
+            installation: installation, loop: loop, sealer: sealer, blindIndex: blindIndex, fit: fit, logger: logger)
+        try await fit.awaitIfOnlyVoter(core.store)
         let membershipManager = MembershipManager(core)
         let upgrade = Upgrade(core)
         let administrator = ClusterAdministrator(core, membershipManager: membershipManager, upgrade: upgrade)
         let clockWatch = ClockWatch(core)
         let backupsEnd = BackupsEnd(core)
+        let storingWatch = StoringWatch(core)
         let events = ClusterEvents(
             core, membershipManager: membershipManager, administrator: administrator, upgrade: upgrade,
-            clockWatch: clockWatch, backupsEnd: backupsEnd, bootClaimDriver: bootClaimDriver)
+            clockWatch: clockWatch, backupsEnd: backupsEnd, storingWatch: storingWatch, bootClaimDriver: bootClaimDriver
+        )
         core.coordinator.start()
         // A stopped sequencer refuses all proposals and reads.
         if core.lostState != nil { core.coordinator.sequencer.stop() }
@@ -141,7 +147,7 @@ public enum NodeService {
 
         let backups = try BackupScheduler(core, configurationPath: configurationPath, members: membershipManager)
         let backend = try makeBackend(
-            core, identity: outcome, membershipManager, administrator, backups, stateWatch, metrics)
+            core, identity: outcome, membershipManager, administrator, backups, stateWatch, storingWatch, metrics)
         let tokenKeys = try TokenKeyWatch(
             configuration.tokens, clock: core.coordinator.clock, sealer: sealer, logger: logger)
         tokenKeys.registerMetrics(in: metrics)
@@ -180,7 +186,7 @@ public enum NodeService {
     private static func makeBackend(
         _ core: NodeCore, identity: BootClaimDriver.Outcome, _ membershipManager: MembershipManager,
         _ administrator: ClusterAdministrator, _ backups: BackupScheduler?, _ stateWatch: StateWatch,
-        _ metrics: PrometheusRegistry
+        _ storingWatch: StoringWatch, _ metrics: PrometheusRegistry
     ) throws -> NodeBackend {
         let configuration = core.configuration
         let directory = core.directory
@@ -202,7 +208,8 @@ public enum NodeService {
         let backend = NodeBackend(
             core: core, recorder: audit, identity: identity, administrator: administrator, departure: departure,
             readinessWatch: ReadinessWatch(core, membershipManager: membershipManager), streams: kafka,
-            sending: deliveries, scheduler: backups, space: space, stateWatch: stateWatch, shardWatch: ShardWatch(core),
+            sending: deliveries, scheduler: backups, space: space, stateWatch: stateWatch, storingWatch: storingWatch,
+            shardWatch: ShardWatch(core),
             leaderJobs: LeaderJobs(JobContext(coordinator, rowsPerSecond: configuration.limits.sweepRowsPerSecond)))
         // Before the first request.
         _ = backend.health

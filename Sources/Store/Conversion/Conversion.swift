@@ -15,7 +15,7 @@ package import Security
 /// 3. Each brings its tables and its control state to that entry (`LedgerState+Older`).
 /// 4. Each replays its tables (`StateRebuild`), and writes a checkpoint. Equal tables give equal states.
 ///
-/// A restore does the last two steps alone.
+/// A restore does the last two steps alone. A single node whose records are damaged heals itself by the same four.
 package enum Conversion {
     private static let author = "conversion"
 

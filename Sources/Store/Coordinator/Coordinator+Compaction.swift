@@ -82,9 +82,14 @@ extension Coordinator {
 
     /// Makes a storage for the profiles and counters of one replay of the history. Its files are deleted with it.
     ///
+    /// Throws if the disk can't hold a second state beside what the node itself needs.
+    ///
     /// - Parameter givesWay: whether writing the files is background work.
-    package func storageForReplay(givesWay: Bool = true) -> RecordStorage? {
-        options.storage?.secondary.makeRecordStorage(share: givesWay ? store.backgroundShare : .unlimited)
+    package func storageForReplay(givesWay: Bool = true) throws(NoRoomForReplay) -> RecordStorage? {
+        if let status = sequencer.recordStore?.status(), status.surplusBytes < status.diskBytes {
+            throw NoRoomForReplay(missingBytes: status.diskBytes - status.surplusBytes)
+        }
+        return options.storage?.secondary.makeRecordStorage(share: givesWay ? store.backgroundShare : .unlimited)
     }
 
     /// Writes a checkpoint if that spares the next start a long replay.
@@ -109,4 +114,13 @@ extension Coordinator {
 
     /// False while PostgreSQL, a member, a snapshot or the backup needs the entries.
     package func hasCompacted(through index: LogIndex) -> Bool { replica.overview.current.first > index }
+}
+
+package struct NoRoomForReplay: Error, CustomStringConvertible {
+    let missingBytes: Int
+
+    package var description: String {
+        "a replay of the stored payments makes a second copy of the state, and the data directory's disk needs "
+            + "\((missingBytes >> 20) + 1) MiB more free space for that"
+    }
 }

@@ -25,6 +25,8 @@ extension Coordinator {
     /// How often a read checks whether the state has reached its read index. It is short because a client waits.
     private static let statePollInterval = Duration.milliseconds(2)
 
+    private static let isMeasuring = TaskLocal(wrappedValue: false)
+
     /// Returns a part of the committed control state, as far as this node has applied the log. Never waits.
     package func known<Part: Sendable>(_ look: (ControlState) -> Part) -> Part {
         sequencer.published.withLock { look($0) }
@@ -125,19 +127,28 @@ extension Coordinator {
     package func read<Value: Sendable>(
         _ consistency: ReadConsistency, _ look: @escaping @Sendable (LedgerState, Judge) -> Value
     ) async throws(BackendError) -> Value {
-        try await waitForState(consistency, deadline: requestDeadline)
-        return try await read(look)
+        let deadline = requestDeadline
+        try await waitForState(consistency, deadline: deadline)
+        return try await read(deadline: deadline, look)
     }
 
     /// Reads the state as it is now. The result is returned only when everything that the read saw is committed.
     package func read<Value: Sendable>(
-        _ look: @escaping @Sendable (LedgerState, Judge) -> Value
+        deadline: ContinuousClock.Instant? = nil, _ look: @escaping @Sendable (LedgerState, Judge) -> Value
     ) async throws(BackendError) -> Value {
         do {
-            return try await sequencer.read(look)
+            return try await sequencer.read(
+                deadline: deadline ?? requestDeadline, waitsForCommit: !Self.isMeasuring.get(), look)
+        } catch SequencerError.late {
+            throw .unavailable(reason: "this node's newest entries are not committed yet", retryAfterSeconds: 1)
         } catch {
             throw .unavailable(reason: "this node is stopping", retryAfterSeconds: 1)
         }
+    }
+
+    /// The reads of the state in `body` wait for no commit. It is for metrics, which matter most while nothing commits.
+    package func measuring(_ body: () async -> Void) async {
+        await Self.isMeasuring.withValue(true) { await body() }
     }
 
     /// Works like `reading`, but asks another member while this node's PostgreSQL is away.

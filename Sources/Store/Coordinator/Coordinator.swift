@@ -59,6 +59,7 @@ public final class Coordinator: Sendable {
     package let checkpoints: CheckpointWriter
     package let latency = LatencyWatch()
     package let intakeWatch = IntakeWatch()
+    package let paymentFailures = PaymentFailures()
     let forwarder: LeaderForwarder
     package let sequencer: Sequencer
     package let retention = LogRetention()

@@ -79,6 +79,9 @@ public struct LedgerStoreEvents: Sendable {
     public var onApplied: @Sendable (LogIndex) -> Void
     /// Final: nothing is applied any more.
     public var onFatal: @Sendable (LedgerStoreError) -> Void
+    /// Says why a database with this last entry does not fit the log, or returns nil. The store leaves such a database
+    /// alone, and looks again as if it were away.
+    package var misfit: @Sendable (LogIndex) -> String? = { _ in nil }
 
     public init(
         onApplied: @escaping @Sendable (LogIndex) -> Void = { _ in },
@@ -126,7 +129,8 @@ public enum LedgerStoreError: Error, Equatable, Sendable, CustomStringConvertibl
         switch self {
         case .foreignDatabase(let expected, let found):
             "the database belongs to node \(found.nodeID) of cluster \(found.clusterID), "
-                + "not to node \(expected.nodeID) of cluster \(expected.clusterID)"
+                + "not to node \(expected.nodeID) of cluster \(expected.clusterID). Nothing was changed. "
+                + "Check the setting postgres"
         case .newerSchema(let found, let known):
             "the database has schema version \(found), this program knows versions up to \(known)"
         case .unsupportedServer(let version, let minimum):

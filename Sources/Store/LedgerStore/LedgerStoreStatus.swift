@@ -59,6 +59,10 @@ public struct LedgerStoreProgress: Equatable, Sendable {
 
     /// What this store has found wrong with its database, until a repair or a snapshot.
     package internal(set) var fault: StoreFault?
+    /// Whether the store has found, at any time since its start, that the database fits the log.
+    package internal(set) var hasFitted = false
+    /// Why the database did not fit the log at the last look; nil if it did, or could not be reached.
+    package internal(set) var misfit: String?
     /// The `Timeline.root` that the database had when the store connected.
     package internal(set) var rootTimeline: String?
     /// The last internal error of PostgreSQL that the reading of a piece has met.

@@ -5,6 +5,7 @@ import Ledger
 import Raft
 import RaftLog
 import Synchronization
+import TestSupport
 import Testing
 
 /// Labels, and changes of what payments are judged by, on their way through the sequencer.
@@ -103,7 +104,7 @@ import Testing
         desk.content.withLock { _ = $0.log.removeLast() }
         lead(sequencer, term: 3)
         #expect(try await decision(of: 3, sequencer) == .review)
-        let version = try await sequencer.read { state, _ in state.registry.activeRules }
+        let version = try await sequencer.read(deadline: .now + patience) { state, _ in state.registry.activeRules }
         #expect(version == 1)
         #expect(try await commit(back, sequencer, number: 4) == .of(RegistryChange.self, .changed(version: 2)))
         #expect(try await decision(of: 5, sequencer) == .approve)
@@ -143,7 +144,7 @@ import Testing
     }
 
     private func entries(_ sequencer: Sequencer) async throws -> Int? {
-        try await sequencer.read { state, _ in state.registry.list("blocked_users")?.count }
+        try await sequencer.read(deadline: .now + patience) { state, _ in state.registry.list("blocked_users")?.count }
     }
 
     @Test func `a change that can't be made is refused with its reason`() async throws {
@@ -157,12 +158,29 @@ import Testing
         sequencer.stop()
     }
 
+    @Test func `a read ends at its deadline while nothing commits, and a measurement does not wait`() async throws {
+        let sequencer = desk.sequencer()
+        lead(sequencer, term: 1)
+        #expect(try await sequencer.obstacle() == nil)
+        sequencer.submit(.groups([desk.group(1)]), reply: answers.reply(1))
+        try await desk.wait { $0.log.count == 2 }
+        await #expect(throws: SequencerError.late) {
+            try await sequencer.read(deadline: .now + .milliseconds(20)) { state, _ in state.transactionCount }
+        }
+        let count = try await sequencer.read(deadline: .now + patience, waitsForCommit: false) { state, _ in
+            state.transactionCount
+        }
+        #expect(count == 1)
+        #expect(try await sequencer.obstacle()?.contains("no majority") == true)
+        sequencer.stop()
+    }
+
     @Test func `what is read of the state is returned when it is committed`() async throws {
         let sequencer = desk.sequencer()
         lead(sequencer, term: 1)
         sequencer.submit(.groups([desk.group(1)]), reply: answers.reply(1))
         try await desk.wait { $0.log.count == 2 }
-        async let count = sequencer.read { state, _ in state.transactionCount }
+        async let count = sequencer.read(deadline: .now + patience) { state, _ in state.transactionCount }
         // Undone: the reader sees what is left.
         sequencer.statusChanged(Status(role: .follower, term: Term(2), leader: nil, established: false))
         #expect(try await count == 0)

@@ -2,6 +2,7 @@ import Coordinator
 import Ledger
 import Raft
 import Synchronization
+import TestSupport
 import Testing
 
 /// Batches of streams on their way through the sequencer.
@@ -28,7 +29,7 @@ import Testing
 
     private func next(_ sequencer: Sequencer) async throws -> Int64? {
         let partition = partition
-        return try await sequencer.read { state, _ in state.streams[partition]?.nextOffset }
+        return try await sequencer.read(deadline: .now + patience) { state, _ in state.streams[partition]?.nextOffset }
     }
 
     /// Returns when the sequencer has handled all earlier inputs.

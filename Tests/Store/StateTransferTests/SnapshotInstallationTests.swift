@@ -155,10 +155,9 @@ import struct Security.SealingKey
             logger: Logger(label: "tests") { _ in SwiftLogNoOpLogHandler() }, source: { _, _, _ in [] })
         defer { store.close() }
         try await store.waitUntilApplied(LogIndex(6), deadline: .now + patience)
-        try await eventually("the end") {
-            installation.noteProgress(of: store, lastIndex: LogIndex(4))
-            return installation.unfinished == nil
-        }
+        installation.finishResumed()
+        installation.noteProgress(of: store, lastIndex: LogIndex(4))
+        #expect(installation.unfinished == nil)
         #expect(!FileManager.default.fileExists(atPath: file.path))
         // The log has yet to catch up with PostgreSQL.
         #expect(installation.isDatabaseAhead)

@@ -37,6 +37,15 @@ class FirstStart(ClusterTest):
         self.assertFalse((cluster.home / "port-offset").exists())
 
     @only_full
+    def test_the_start_of_a_node_that_dies_fails_although_no_majority_runs(self):
+        cluster = self.cluster()
+        cluster.script("up", "--no-model")
+        cluster.script("down")
+        with (cluster.home / "node-1/node.yaml").open("a") as file:
+            file.write("no_such_key: 1\n")
+        self.assertIn("no_such_key", cluster.script("start", 1, fails=True))
+
+    @only_full
     def test_a_cluster_says_that_its_folder_and_its_ports_are_fixed(self):
         cluster = self.cluster()
         cluster.script("up", "--no-model")

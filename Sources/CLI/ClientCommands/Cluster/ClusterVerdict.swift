@@ -15,6 +15,9 @@ struct ClusterVerdict {
         let endsProtection: Bool
     }
 
+    /// These concern the whole cluster, but come from a node's own configuration or requests.
+    private static let kindsKnownToOneNode = [ClusterStatus.Problem.Kind.noBackup, .notStoring].map(\.rawValue)
+
     let kind: Kind
     /// Findings that end the protection come first.
     let findings: [Finding]
@@ -23,10 +26,8 @@ struct ClusterVerdict {
         let reports = observations.compactMap(\.status)
         var found = (reports.latest?.clusterProblems ?? []).map { Finding($0, at: nil) }
         for report in reports {
-            // Unlike the others of the cluster, this one comes from a node's own configuration.
             let lacks = report.clusterProblems.filter { problem in
-                problem.kind == ClusterStatus.Problem.Kind.noBackup.rawValue
-                    && !found.contains { $0.kind == problem.kind }
+                Self.kindsKnownToOneNode.contains(problem.kind) && !found.contains { $0.kind == problem.kind }
             }
             found += lacks.map { Finding($0, at: nil) } + (report.problems ?? []).map { Finding($0, at: report.node) }
         }

@@ -62,20 +62,17 @@ final class DetectionMetrics: Sendable {
 
     /// Reads what this node has applied, without asking others. While another request updates the numbers, they keep
     /// their previous values.
-    func update(from services: LedgerServices, counters: CounterList?) async {
+    func update(from services: LedgerServices, counters: CounterList) async {
         guard isUpdating.compareExchange(expected: false, desired: true, ordering: .acquiring).exchanged else { return }
         defer { isUpdating.store(false, ordering: .releasing) }
-        // A node that is stopping, or is no member, does not answer.
         if let rules = try? await services.rules.rules(version: nil, consistency: .local) {
             set("redoubt_rules_version", rules.version)
             for hits in (try? await services.rules.ownHits()) ?? [] {
                 set("redoubt_rule_hits", hits.hits, [("rule", hits.rule), ("mode", hits.shadow ? "shadow" : "live")])
             }
         }
-        if let counters = counters?.counters {
-            set("redoubt_counter_cells", UInt64(counters.reduce(0) { $0 + $1.cells }))
-            set("redoubt_counters_inexact", UInt64(counters.count { !$0.exact }))
-        }
+        set("redoubt_counter_cells", UInt64(counters.counters.reduce(0) { $0 + $1.cells }))
+        set("redoubt_counters_inexact", UInt64(counters.counters.count { !$0.exact }))
         if let lists = try? await services.lists.lists(containing: nil, kind: nil, consistency: .local) {
             set("redoubt_lists", UInt64(lists.count))
             set("redoubt_list_entries", UInt64(lists.reduce(0) { $0 + $1.entries }))

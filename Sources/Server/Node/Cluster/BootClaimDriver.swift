@@ -17,6 +17,9 @@ import class EventLoop.Timer
 /// Makes sure that no two processes use the same node identity. Before the core runs, it claims the boot with the other
 /// nodes. Afterwards it renews the claim and answers the claims of others.
 ///
+/// A node whose data is outdated withdraws here: it keeps its files and takes no part, until a leader says that the other
+/// voters are well. Only then does it begin a new life. If all nodes had the same wrong disk, none gives up anything.
+///
 /// It opens the peer port. The replica takes over the connections when the core may run.
 actor BootClaimDriver {
     /// The identity under which the node runs.
@@ -48,6 +51,9 @@ actor BootClaimDriver {
     private var pending: [BootClaim.Effect] = []
     private var isPerforming = false
     private var newLifeReason: String?
+    /// Why this node waits for the leader's consent to a new life.
+    private var withdrawal: String?
+    private var mayFound = false
     private var waiter: CheckedContinuation<Outcome, any Error>?
     private var connected: Set<NodeID> = []
     /// The other members don't know where this node is now.
@@ -71,18 +77,48 @@ actor BootClaimDriver {
     // MARK: - Before the core runs
 
     /// Returns when the core may run.
-    func settle() async throws -> Outcome {
+    func settle(_ fit: DatabaseFit) async throws -> Outcome {
         let membership = directory.knownMembers
         register = try BootRegister.read(path: directory.register) ?? BootRegister()
         var identity = try NodeIdentity.read(path: directory.identity)
         if identity == nil, directory.hasLog { throw NodeFault.identityMissing(path: directory.identity) }
+        try identity.map(checkIsOwn)
+        let withdrawalReason = try directory.removeWithdrawal()
         if let reason = directory.givenUpReason, let old = identity {
             identity = try beginNewLife(because: reason, witnesses: old.record.witnesses)
+        } else if let withdrawalReason, let identity {
+            try withdraw(because: withdrawalReason)
+            try open(as: identity.node, knowing: membership)
         }
+        if identity == nil { mayFound = try await fit.mayFound() }
         return try await withCheckedThrowingContinuation { continuation in
             waiter = continuation
-            begin(identity, membership: membership)
+            if withdrawal == nil { begin(identity, membership: membership) }
         }
+    }
+
+    private func checkIsOwn(_ identity: NodeIdentity) throws {
+        let number = configuration.nodeID.number
+        guard identity.clusterID != configuration.clusterID || identity.node.number != number else { return }
+        throw NodeFault.dataDirectory(
+            path: directory.path,
+            reason:
+                "it belongs to node \(identity.node.number) of cluster \(identity.clusterID), not to node \(number) of "
+                + "cluster \(configuration.clusterID). Nothing was changed. Check that setting, and which disk is mounted"
+        )
+    }
+
+    private func withdraw(because reason: String) throws {
+        guard !directory.isOnlyVoter(configuration) else { throw NodeFault.noOtherCopy(reason: reason) }
+        withdrawal = reason
+        reportWithdrawal(reason)
+    }
+
+    private func reportWithdrawal(_ reason: String) {
+        let words =
+            "this node changes nothing until a leader has sound copies, and then gets one. If a disk or a setting of this "
+            + "node is wrong, correct that and restart it"
+        logger.warning("\(words)", metadata: ["reason": "\(reason)"])
     }
 
     private func begin(_ identity: NodeIdentity?, membership: Membership) {
@@ -96,7 +132,7 @@ actor BootClaimDriver {
         } else {
             claim = BootClaim(
                 unborn: configuration.nodeID.number, clusterID: configuration.clusterID,
-                founding: configuration.founding, mayFound: !configuration.joins, options: options)
+                founding: configuration.founding, mayFound: mayFound, options: options)
         }
         // With an empty directory the identity is not known yet. The node asks under a fresh one, so that it is not
         // mistaken for an earlier life.
@@ -146,6 +182,10 @@ actor BootClaimDriver {
             logger.warning(
                 "this node waits for others before it starts. If they have moved, name their new addresses under peers",
                 metadata: ["reason": "\(reason)"])
+        }
+        if let withdrawal {
+            if ticks.isMultiple(of: Self.ticksBetweenReports) { reportWithdrawal(withdrawal) }
+            for node in connected { _ = transport?.send(ClusterMessage.stateIsLost.frame(), to: node, over: .control) }
         }
         for _ in 0..<periodTicks { feed(.tick) }
         restartTicker()
@@ -233,6 +273,10 @@ actor BootClaimDriver {
         case .application(let text, _, _, _):
             if let address = PeerAddress(text) { transport?.suggest(address, for: node) }
         case .conversionStage(let stage, let version): heard(stage, version: version, from: node)
+        case .mayBeginNewLife:
+            guard let reason = withdrawal.take() else { return }
+            // Later, because this call comes from the transport that a new life replaces.
+            enqueue([.joinAsNewLife(reason: reason, witnesses: Array(connected))])
         default: break
         }
     }
@@ -343,14 +387,16 @@ actor BootClaimDriver {
         case .mayRun(let identity):
             waiter?.resume(returning: Outcome(identity: identity, newLifeReason: newLifeReason))
             waiter = nil
-        case .stale(let reason): try renounce(reason, witnesses: Array(connected))
-        case .joinAsNewLife(let reason, let witnesses): try renounce(reason, witnesses: witnesses)
+        case .stale(let evidence):
+            let reason = "the data directory \(directory.path) is an older copy: \(evidence)"
+            // A running core is ended by restarting the process, so that nothing more is sent under this identity.
+            guard waiter != nil else { end.withdraw(because: reason) }
+            try withdraw(because: reason)
+        case .joinAsNewLife(let reason, let witnesses): try join(because: reason, witnesses: witnesses)
         }
     }
 
-    private func renounce(_ reason: String, witnesses: [NodeID]) throws {
-        // A running core is ended by restarting the process, so that nothing more is sent under this identity.
-        guard waiter != nil else { end.beginNewLife(because: reason) }
+    private func join(because reason: String, witnesses: [NodeID]) throws {
         begin(try beginNewLife(because: reason, witnesses: witnesses), membership: .none)
     }
 

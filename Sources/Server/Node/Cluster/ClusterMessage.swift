@@ -21,10 +21,13 @@ package enum ClusterMessage: Codable, Equatable, Sendable {
     /// Sent regularly by each member to the leader: whether the member could take over the leadership, and the addresses
     /// of members, by their ids, that it reaches elsewhere than the membership says.
     case readiness(Bool, version: UInt8, relocated: [String: String]? = nil, hasBackupTarget: Bool? = nil)
-    /// Sent regularly to the leader by a node whose state is lost. See `StateRecovery`.
+    /// Sent regularly by a node whose state, database or data directory is lost or outdated. It asks whether the node may
+    /// give up its log.
     case stateIsLost
     /// The leader's answer: the other voters are a majority that is up to date.
     case mayBeginNewLife
+    /// Sent regularly by a leader that can store no payment. See `StoringWatch`.
+    case notStoring(String)
     /// Sent to the leader by a node that got an operator's request.
     case request(id: UInt64, ClusterOperation)
     case response(id: UInt64, ClusterResponse)
@@ -59,12 +62,13 @@ final class ClusterEvents: ClusterDelegate, NodePart {
     private let upgrade: Upgrade
     private let clockWatch: ClockWatch
     private let backupsEnd: BackupsEnd
+    private let storingWatch: StoringWatch
     private let bootClaimDriver: BootClaimDriver
     private let lastLeaderTerm = Mutex<Term>(.zero)
 
     init(
         _ core: NodeCore, membershipManager: MembershipManager, administrator: ClusterAdministrator, upgrade: Upgrade,
-        clockWatch: ClockWatch, backupsEnd: BackupsEnd, bootClaimDriver: BootClaimDriver
+        clockWatch: ClockWatch, backupsEnd: BackupsEnd, storingWatch: StoringWatch, bootClaimDriver: BootClaimDriver
     ) {
         self.core = core
         self.membershipManager = membershipManager
@@ -72,6 +76,7 @@ final class ClusterEvents: ClusterDelegate, NodePart {
         self.upgrade = upgrade
         self.clockWatch = clockWatch
         self.backupsEnd = backupsEnd
+        self.storingWatch = storingWatch
         self.bootClaimDriver = bootClaimDriver
     }
 
@@ -144,7 +149,8 @@ final class ClusterEvents: ClusterDelegate, NodePart {
             upgrade.heard(from: node, version: version)
             Task { await membershipManager.heard(from: node, isReady: isReady, relocated: relocated ?? [:]) }
         case .stateIsLost: Task { await membershipManager.heardOfLostState(at: node) }
-        case .mayBeginNewLife: core.giveUpLostState()
+        case .mayBeginNewLife: core.giveUpLostData()
+        case .notStoring(let detail): storingWatch.heard(detail)
         case .request(let id, let request): Task { await administrator.perform(request, id: id, for: node) }
         case .response(let id, let response): administrator.answered(id, response)
         case .conversionStage(let stage, let version):

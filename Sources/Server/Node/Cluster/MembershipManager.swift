@@ -74,7 +74,8 @@ actor MembershipManager: NodePart {
         }
         // It would get its vote, and end as soon as it sees the cluster's timeline.
         if let timeline, timeline != coordinator.known(\.timeline)?.root.description {
-            let reason = "its database is of an earlier cluster with the same id: give this node an empty one"
+            let reason =
+                "its database is of an earlier cluster with the same id: keep it, and create another for this node"
             return replica.send(ClusterMessage.answer(reason: reason).frame(), to: applicant)
         }
         if applicants.heard(applicant, contact: contact, now: .now) {
@@ -160,7 +161,7 @@ actor MembershipManager: NodePart {
                 relocated: relocated.isEmpty ? nil : Dictionary(uniqueKeysWithValues: relocated),
                 hasBackupTarget: configuration.backup != nil)
             replica.send(message.frame(), to: leader)
-            if core.lostState != nil { replica.send(ClusterMessage.stateIsLost.frame(), to: leader) }
+            if core.lostData != nil { replica.send(ClusterMessage.stateIsLost.frame(), to: leader) }
         }
     }
 
@@ -185,6 +186,7 @@ actor MembershipManager: NodePart {
     func heardOfLostState(at lost: NodeID) {
         let overview = overview
         guard leads, overview.isMembershipCommitted, !overview.membership.isJoint else { return }
+        guard isPostgresServing, core.stateProblem == nil, coordinator.damage == nil else { return }
         let well = readyFollowers.count { $0 != lost && $0 != node } + 1
         guard 2 * well > overview.membership.voters.count else { return }
         replica.send(ClusterMessage.mayBeginNewLife.frame(), to: lost)

@@ -24,9 +24,10 @@ struct NodeConversion: Sendable {
     let history: History
     let driver: BootClaimDriver
     let sealer: Sealer
-    let end: ProcessEnd
-    let serviceManager: ServiceManager?
+    let fit: DatabaseFit
 
+    private var end: ProcessEnd { fit.end }
+    private var serviceManager: ServiceManager? { fit.serviceManager }
     private var directory: DataDirectory { end.directory }
     private var logger: Logger { end.logger }
 
@@ -66,6 +67,7 @@ struct NodeConversion: Sendable {
             checkpoints: directory.checkpoints, clusterID: identity.clusterID, founding: identity.founding, storage)
         try NodeCore.check(recovered, against: start.index, logger)
         if try !Conversion.hasEntry(in: log, after: start.index) {
+            await waitForRoom()
             if let notice = try Conversion.earlyNotice(for: start.state, before: log) { logger.warning("\(notice)") }
             await waitForMembers()
         }
@@ -78,8 +80,9 @@ struct NodeConversion: Sendable {
         let store = try LedgerStore(
             identity: configuration.ownDatabase.owner, options: storeOptions, sealer: sealer,
             blindIndex: sealer.blindIndex,
-            logger: logger, events: NodeCore.storeEvents(log, installation, end)
+            logger: logger, events: fit.storeEvents(log, installation, keepsVoting: false)
         ) { from, through, maxBytes in try log.entries(from: from, through: through, maxBytes: maxBytes) }
+        try await fit.awaitIfOnlyVoter(store)
         let replica = Replica(
             loop: driver.loop, log: log, recovered: recovered, membership: (start.index, start.membership),
             commit: start.index,
@@ -87,7 +90,7 @@ struct NodeConversion: Sendable {
         listener.attach(replica)
         let agreement = ConversionAgreement(replica: replica, store: store, sealer: sealer, storage: storage) {
             failure in
-            if failure is ConversionAgreement.LeftBehind { end.beginNewLife(because: "\(failure)") }
+            if failure is ConversionAgreement.LeftBehind { end.withdraw(because: "\(failure)") }
             end.fail(failure)
         }
         try await driver.handOver(to: replica, agreement, cluster: BootEvents(driver))
@@ -102,6 +105,22 @@ struct NodeConversion: Sendable {
         end.restart()
     }
 
+    /// The old records stay until the new ones are whole, which are about as large.
+    private func waitForRoom() async {
+        var nextReport = ContinuousClock.now
+        while case let missing = directory.recordBytes - FileSystem.freeBytes(at: directory.path), missing > 0 {
+            if nextReport <= .now {
+                let reason =
+                    "this node must compute its state again, and waits for \((missing >> 20) + 1) MiB more free space in "
+                    + "\(directory.path). Nothing was changed"
+                logger.warning("\(reason)")
+                serviceManager?.report(reason, hasStarted: false)
+                nextReport = .now + Self.reportInterval
+            }
+            try? await Task.sleep(for: .seconds(1))
+        }
+    }
+
     /// Changes nothing.
     private func waitForMembers() async {
         await driver.announce(.waiting)
@@ -110,7 +129,7 @@ struct NodeConversion: Sendable {
         while true {
             switch await driver.roll.nextStep(of: identity.node.number, among: driver.members) {
             case .convert: return
-            case .beginNewLife: end.beginNewLife(because: Self.leftBehind)
+            case .beginNewLife: end.withdraw(because: Self.leftBehind)
             case .wait(let reason) where nextReport <= .now:
                 logger.warning("\(reason)")
                 serviceManager?.report(reason, hasStarted: false)
@@ -128,7 +147,7 @@ struct NodeConversion: Sendable {
                 continue
             }
             if (try? Conversion.hasEntry(in: log, after: index)) == true { return }
-            end.beginNewLife(because: Self.leftBehind)
+            end.withdraw(because: Self.leftBehind)
         }
     }
 

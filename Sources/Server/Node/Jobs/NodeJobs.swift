@@ -19,11 +19,11 @@ struct NodeJobs: NodePart {
 
     var all: [any Service] {
         if core.lostState != nil {
-            return [Job(loops: [{ await checkEverySecond() }, { await upkeep.run() }]), tokenKeys]
+            return [Job(loops: watches + [{ await upkeep.run() }]), tokenKeys]
         }
         let purger = Purger(core)
         let jobs: [(any Service)?] = [
-            Job(loops: [{ await checkEverySecond() }, { await backend.readinessWatch.run() }]),
+            Job(loops: watches + [{ await backend.readinessWatch.run() }]),
             Job(loops: [{ await scrubber.run() }, { await core.transfer.pace.run() }]),
             Job(loops: [{ await backend.stateWatch.keepScrubbing() }]),
             learning,
@@ -47,6 +47,10 @@ struct NodeJobs: NodePart {
             backend.sending,
         ]
         return jobs.compactMap { $0 }
+    }
+
+    private var watches: [@Sendable () async -> Void] {
+        [{ await checkEverySecond() }, { await backend.storingWatch.run() }]
     }
 
     private func checkEverySecond() async {

@@ -28,10 +28,7 @@ final class StateWatch: NodePart {
         var latest = (try? await onOwnThread("state watch") { store?.status() }) ?? StoreStatus()
         latest.surplusBytes -= core.logReserveBytes
         report(latest, after: status.withLock { exchange(&$0, with: latest) })
-        // A checkpoint notices a file that has vanished, which an open store goes on reading.
-        for error in [coordinator.checkpoints.failure?.error, latest.failure] {
-            if let error, case FileError.damaged = error { coordinator.options.storage?.onFailure(error) }
-        }
+        if let error = latest.failure, case FileError.damaged = error { coordinator.options.storage?.onFailure(error) }
         await replica.setMayLead(core.stateProblem == nil, because: .state)
     }
 

@@ -12,13 +12,14 @@ struct ClusterProblems: NodePart {
     private static let toleratedRetentionLagSeconds: Int64 = 86_400
 
     let core: NodeCore
+    let storing: StoringWatch
     /// Nil without a target.
     let scheduler: BackupScheduler?
 
     /// The worst come first.
     var all: [ClusterStatus.Problem] {
         let state = coordinator.known(\.self)
-        var found = membership
+        var found = [storing.problem].compactMap(\.self) + membership
         if state.registry.observing.isOn {
             found.append(.init(.observing, "the cluster only observes, and approves every payment"))
         }

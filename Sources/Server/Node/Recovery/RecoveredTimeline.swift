@@ -69,7 +69,10 @@ struct RecoveredTimeline: Codable {
         guard try !directory.needsConversion(log, clusterID: identity.clusterID) else {
             throw NodeFault.recoveryBeforeConversion
         }
-        let newest = try StateRecovery(configuration, end: end).newestState(founding: identity.founding)
+        let recovery = StateRecovery(configuration, end: end)
+        guard let newest = try recovery.newestState(founding: identity.founding, logBase: found.baseIndex) else {
+            throw NodeFault.checkpointMissing(logStartsAfter: found.baseIndex)
+        }
         if newest.index < LogIndex(base) {
             try NodeCore.check(found, against: newest.index, logger)
             var state = newest.state

@@ -11,16 +11,22 @@ import Raft
 ///
 /// A node can neither judge nor apply entries without a record, so it restarts as soon as it reads damage. Checkpoints
 /// share files with the store, and may have the same damage. That start therefore reads each checkpoint's records whole
-/// before it uses one. If the log reaches back to none that is sound, the state is lost. The node then only votes and
-/// replicates: its log is whole, and the others may need it for their majority. Once the leader says that they don't,
-/// it begins a new life, and gets the state with a snapshot. Without a checkpoint's head it can't vote, because that
-/// has the members. So it begins the new life at once.
+/// before it uses one. A wrong read may not last, so a damaged checkpoint stays as it is until a sound state is found.
+///
+/// If the log reaches back to no sound checkpoint, the state is lost:
+///
+/// - The only voter computes it again from its PostgreSQL, by the `Conversion`.
+/// - Any other node only votes and replicates: its log is whole, and the others may need it for their majority. Once the
+///   leader says that they don't, it begins a new life, and gets the state with a snapshot.
+///
+/// Both need the head of a checkpoint, which has the settings and the members. Without one the node withdraws.
 struct StateRecovery {
     private static let isEnding = DispatchSemaphore(value: 1)
 
     let storage: StateStorage
     private let directory: DataDirectory
     private let clusterID: String
+    private let isOnlyVoter: Bool
     private let end: ProcessEnd
 
     init(_ configuration: NodeConfiguration, end: ProcessEnd) {
@@ -38,28 +44,65 @@ struct StateRecovery {
         self.end = end
         directory = end.directory
         clusterID = configuration.clusterID
+        isOnlyVoter = directory.isOnlyVoter(configuration)
     }
 
-    /// From the newest checkpoint that is sound. Damaged ones are set aside.
-    func newestState(founding: Membership) throws -> CommittedState {
+    /// Returns the state to go on with. It is empty if the state is lost.
+    ///
+    /// - Parameter logBase: the index before the log's first entry.
+    func start(founding: Membership, logBase: LogIndex, history: History) throws -> (CommittedState, LostState?) {
+        if let sound = try newestState(founding: founding, logBase: logBase) {
+            guard let damage = directory.stateDamage else { return (sound, nil) }
+            history.record(
+                .content, term: .zero, index: nil, "the state is rebuilt after entry \(sound.index): \(damage)")
+            try directory.setStateDamage(nil)
+            return (sound, nil)
+        }
+        let head = try LedgerCheckpoint.newest(in: directory.checkpoints, clusterID: clusterID).checkpoint
+        guard let damage = directory.stateDamage, let head, head.index >= logBase else {
+            end.withdraw(
+                because: "the log begins after entry \(logBase), and \(directory.checkpoints) has no checkpoint since "
+                    + "that can be read")
+        }
+        if isOnlyVoter { end.convert(because: "its state is lost, and PostgreSQL has the payments. \(damage)") }
+        let problem =
+            "this node's state is lost. It only votes until the others are well, and then gets a copy. \(damage)"
+        end.logger.critical("the state can't be rebuilt", metadata: ["reason": "\(problem)"])
+        history.record(.content, term: .zero, index: nil, problem)
+        return (emptyState(founding), LostState(problem: problem, index: head.index, membership: head.membership))
+    }
+
+    /// From the newest sound checkpoint that the log reaches back to; nil if there is none.
+    func newestState(founding: Membership, logBase: LogIndex) throws -> CommittedState? {
         storage.removeLeftovers()
-        while true {
-            let (checkpoint, damaged) = try LedgerCheckpoint.newest(in: directory.checkpoints, clusterID: clusterID)
-            for damage in damaged { setAside(damage) }
-            guard let checkpoint else {
-                return CommittedState(state: storage.emptyState(), term: .zero, membership: founding)
-            }
+        var damaged: [String] = []
+        var sound: CommittedState?
+        for path in try LedgerCheckpoint.paths(in: directory.checkpoints) where sound == nil {
             do {
-                if directory.stateDamage != nil { try readRecords(of: checkpoint) }
-                return CommittedState(
-                    state: try checkpoint.open(in: directory.checkpoints, storage), term: checkpoint.term,
-                    membership: checkpoint.membership)
-            } catch FileError.damaged(let path, let reason) {
-                try directory.setStateDamage("\(FileError.damaged(path: path, reason: reason))")
-                let file = "\(directory.checkpoints)/\(LedgerCheckpoint.fileName(index: checkpoint.index))"
-                setAside(.damaged(path: file, reason: "in its records: \(reason)"))
-                guard !FileSystem.exists(file) else { throw FileError.damaged(path: path, reason: reason) }
+                let checkpoint = try LedgerCheckpoint.loadWithSpare(path: path, clusterID: clusterID) { report($0) }
+                guard checkpoint.index >= logBase else { break }
+                sound = try open(checkpoint)
+            } catch let error as FileError {
+                guard case .damaged = error else { throw error }
+                report(error)
+                damaged.append(path)
             }
+        }
+        guard let state = sound ?? (logBase == .zero ? emptyState(founding) : nil) else { return nil }
+        for path in damaged { try directory.setAside(checkpoint: path) }
+        return state
+    }
+
+    private func open(_ checkpoint: LedgerCheckpoint) throws -> CommittedState {
+        do {
+            if directory.stateDamage != nil { try readRecords(of: checkpoint) }
+            return CommittedState(
+                state: try checkpoint.open(in: directory.checkpoints, storage), term: checkpoint.term,
+                membership: checkpoint.membership)
+        } catch FileError.damaged(let path, let reason) {
+            let error = FileError.damaged(path: path, reason: reason)
+            try directory.setStateDamage("\(error)")
+            throw error
         }
     }
 
@@ -68,41 +111,12 @@ struct StateRecovery {
         for shard in 0..<RecordKey.shardCount { try records.stored.scrub(shard: shard) }
     }
 
-    private func setAside(_ damage: FileError) {
-        end.logger.error("unreadable checkpoint, set aside", metadata: ["error": "\(damage)"])
-        directory.setAside(damage)
+    private func emptyState(_ founding: Membership) -> CommittedState {
+        CommittedState(state: storage.emptyState(), term: .zero, membership: founding)
     }
 
-    /// Ends the repair, if this start is one. Returns nil unless the state is lost and other voters can go on.
-    ///
-    /// - Parameter logBase: the index before the log's first entry.
-    func finish(with newest: CommittedState, logBase: LogIndex, history: History) throws -> LostState? {
-        guard logBase > newest.index else {
-            guard let damage = directory.stateDamage else { return nil }
-            history.record(
-                .content, term: .zero, index: nil, "the state is rebuilt after entry \(newest.index): \(damage)")
-            try directory.setStateDamage(nil)
-            return nil
-        }
-        guard directory.knownMembers.voters.count > 1 else { return nil }
-        let heads = try FileSystem.names(in: directory.checkpoints).filter { $0.hasSuffix(".damaged") }.sorted()
-            .compactMap { try? LedgerCheckpoint.load(path: "\(directory.checkpoints)/\($0)", clusterID: clusterID) }
-        guard let damage = directory.stateDamage, let head = heads.last, head.index >= logBase else {
-            end.giveUpState(because: "its log starts after entry \(logBase), and no checkpoint since can be read")
-        }
-        let problem =
-            "this node's state is lost. It only votes until the others are well, and then gets a copy. \(damage)"
-        end.logger.critical("the state can't be rebuilt", metadata: ["reason": "\(problem)"])
-        history.record(.content, term: .zero, index: nil, problem)
-        return LostState(problem: problem, index: head.index, membership: head.membership)
-    }
-}
-
-extension ProcessEnd {
-    func giveUpState(because reason: String) -> Never {
-        // The damaged records would take the room that the new ones need.
-        try? LedgerCheckpoint.removeUnusedFolders(in: directory.checkpoints)
-        beginNewLife(because: reason)
+    private func report(_ damage: FileError) {
+        end.logger.error("unreadable checkpoint", metadata: ["error": "\(damage)"])
     }
 }
 

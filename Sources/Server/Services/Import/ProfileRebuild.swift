@@ -39,14 +39,14 @@ final class ProfileRebuild: @unchecked Sendable {
     private var countersAtStart: Counters?
 
     /// - Parameter state: the node's PostgreSQL must have its entries.
-    init(_ coordinator: Coordinator, beginningAt state: LedgerState, isWanted: @escaping @Sendable () -> Bool) {
+    init(_ coordinator: Coordinator, beginningAt state: LedgerState, isWanted: @escaping @Sendable () -> Bool) throws {
         store = coordinator.store
         self.isWanted = isWanted
         start = state.applied
         lastErasure = state.privacy.erasureCount
         countersAtStart = state.profiles.counters
         replay = LedgerHistoryReplay(
-            in: coordinator.storageForReplay(givesWay: false),
+            in: try coordinator.storageForReplay(givesWay: false),
             sealer: coordinator.sealer, merchantNames: coordinator.blindIndex)
         replay.expect(state.privacy.erasures)
     }

@@ -67,10 +67,10 @@ package struct ProfileRebuildJob: LeaderJob {
         let term = sequencer.notices.term
         let state = try await stateInDatabase()
         try coordinator.checkTables()
-        coordinator.logger.notice("the profiles are being rebuilt without the undone import")
-        let new = ProfileRebuild(coordinator, beginningAt: state) { [coordinator] in
+        let new = try ProfileRebuild(coordinator, beginningAt: state) { [coordinator] in
             coordinator.sequencer.notices.term == term && coordinator.known(\.importUndo) == wanted
         }
+        coordinator.logger.notice("the profiles are being rebuilt without the undone import")
         undo = wanted
         rebuild = new
         return new

@@ -27,6 +27,15 @@ public struct PaymentEntrance: Sendable {
     ///
     /// Throws `BackendError` or `CustomerOwners`, as the other methods do.
     public func submit(_ submission: inout Submission) async throws -> SubmissionReceipt {
+        do {
+            return try await pass(&submission)
+        } catch let error as BackendError {
+            coordinator.paymentFailures.record(error, at: coordinator.paymentProgress)
+            throw error
+        }
+    }
+
+    private func pass(_ submission: inout Submission) async throws -> SubmissionReceipt {
         try await admit(&submission.transactions, for: .live)
         if let receipt = try await topic?(submission) { return receipt }
         let receipt = try await coordinator.submit(submission)

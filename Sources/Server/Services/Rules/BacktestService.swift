@@ -180,7 +180,7 @@ public final class BacktestService: LedgerService {
         }
         let today = try history.registry()
         var replay = LedgerHistoryReplay(
-            in: coordinator.storageForReplay(), sealer: sealer,
+            in: try coordinator.storageForReplay(), sealer: sealer,
             merchantNames: blindIndex, trial: rules,
             today: today.valueLists)
         replay.expect(erasures)

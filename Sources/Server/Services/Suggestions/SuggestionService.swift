@@ -96,7 +96,7 @@ public final class SuggestionService: LedgerService {
             total = max(1, extent.payments)
             defer { (passes, done) = (passes + 1, 0) }
             var replay = LedgerHistoryReplay(
-                in: coordinator.storageForReplay(), sealer: sealer,
+                in: try coordinator.storageForReplay(), sealer: sealer,
                 trial: program,
                 today: try history.registry().valueLists)
             replay.expect(erasures)

@@ -23,6 +23,7 @@ package final class CheckpointWriter: Sendable {
     package let directory: String
     private let pace: Pace
     private let logger: Logger
+    private let onDamage: @Sendable (any Error) -> Void
     private let queue = DispatchQueue(label: "redoubt.checkpoint", qos: .utility)
     private let content: Mutex<Content>
 
@@ -42,13 +43,17 @@ package final class CheckpointWriter: Sendable {
     ///   - last: the index of the newest whole checkpoint on disk; zero if there is none.
     ///   - logBase: the index before the first entry of the log. The log is not compacted further before the next
     ///     checkpoint is written, in case the newest one is damaged later.
+    ///   - onDamage: called at once if a write finds that a file of the store is damaged, gone, or could not be flushed.
     package init(
-        directory: String, clusterID: String, last: LogIndex, logBase: LogIndex, pace: Pace = .unlimited, logger: Logger
+        directory: String, clusterID: String, last: LogIndex, logBase: LogIndex, pace: Pace = .unlimited,
+        logger: Logger,
+        onDamage: @escaping @Sendable (any Error) -> Void = { _ in }
     ) {
         self.directory = directory
         self.pace = pace
         self.clusterID = clusterID
         self.logger = logger
+        self.onDamage = onDamage
         content = Mutex(Content(indexes: logBase < last ? [logBase, last] : [last]))
     }
 
@@ -109,6 +114,7 @@ package final class CheckpointWriter: Sendable {
                 try work()
                 content.withLock { $0.failure = nil }
             } catch {
+                if case FileError.damaged = error { onDamage(error) }
                 if failure == nil { logger.error(trouble, metadata: ["error": "\(error)"]) }
                 content.withLock { $0.failure = (error, .now) }
                 sleep(Self.retryDelaySeconds)

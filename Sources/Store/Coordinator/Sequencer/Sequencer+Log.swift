@@ -218,7 +218,7 @@ extension Sequencer {
         }
         epoch += 1
         // These readers saw state that is undone, so they read again.
-        for reader in readers { read(failed: reader.failed, reader.look) }
+        for reader in readers { perform(reader) }
     }
 }
 
@@ -227,6 +227,8 @@ package enum SequencerError: Error, Equatable, CustomStringConvertible {
     /// The node leads. Only followers install snapshots, because the leader has the log.
     case leads
     case stopped
+    /// What a read has seen was not committed by its deadline.
+    case late
     /// The entry holds no membership. The node must end.
     case unreadableMembership(index: LogIndex)
 
@@ -234,6 +236,7 @@ package enum SequencerError: Error, Equatable, CustomStringConvertible {
         switch self {
         case .leads: "a leader takes no snapshot"
         case .stopped: "the sequencer has been stopped"
+        case .late: "the newest entries are not committed yet"
         case .unreadableMembership(let index): "entry \(index) holds no membership that can be read"
         }
     }

@@ -1,5 +1,6 @@
 import Basics
 import DequeModule
+import Detection
 import Ledger
 import Logging
 import Raft
@@ -19,7 +20,7 @@ import Synchronization
 /// state would differ from that of its followers.
 extension Sequencer {
     func proposeWaiting() throws {
-        guard case .leading(let term) = leadership else { return }
+        guard case .leading(let term) = leadership, knowsItsDatabase() else { return }
         guard state.control.isCurrent else { return try foundCluster(term: term) }
         try removeEndedEntries(term: term)
         while !queue.isEmpty, mayBeginEntry {
@@ -35,6 +36,26 @@ extension Sequencer {
             // A label in that entry may have ended an allowance.
             if state.registry.hasRevokedEntries { try removeEndedEntries(term: term) }
         }
+    }
+
+    /// If a majority starts from old copies of their data directories, only their databases can show it. What such a leader
+    /// acknowledged would be gone with the copies. So it proposes nothing until it has once seen that its database fits.
+    private func knowsItsDatabase() -> Bool {
+        if !hasSeenDatabase { hasSeenDatabase = database.fits(state.timeline) }
+        return hasSeenDatabase
+    }
+
+    /// What a payment would wait for, or be refused for, if it came now. Nil if it would get its entry at once.
+    package func obstacle() async throws -> String? { try await call { $0.currentObstacle } }
+
+    private var currentObstacle: String? {
+        guard case .leading = leadership else { return "it has yet to commit and apply the earlier entries" }
+        if !knowsItsDatabase() { return "since its start, it has not seen that its PostgreSQL fits its log" }
+        if !speculations.isEmpty { return "no majority of the nodes can write its newest entry to their logs" }
+        if consensus.logBytes > limits.logBytes { return "its log has reached limits.log_bytes" }
+        if state.records.isFull { return "it can't write its state to the disk" }
+        if clock.standing == .unknown { return "it has not heard the clocks of a majority" }
+        return nil
     }
 
     /// Whether the leader may make another entry now. Normally it waits until the previous one is committed. Only
@@ -59,7 +80,7 @@ extension Sequencer {
 
     /// Whether all waiting proposals must wait longer.
     func isHeld() -> Bool {
-        if queue.isPaused(at: clock.monotonic()) || !state.control.isCurrent { return true }
+        if queue.isPaused(at: clock.monotonic()) || !state.control.isCurrent || !hasSeenDatabase { return true }
         if isHeldByPostgres(), queue.hasOnlyBulk { return true }
         return clock.standing == .unknown || !makeRoom()
     }

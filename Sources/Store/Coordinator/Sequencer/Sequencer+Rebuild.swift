@@ -7,7 +7,7 @@ extension Sequencer {
     /// Holds all proposals until that step comes, but no longer than this. Returns when the earlier ones are committed.
     package func pause(milliseconds: Int) async throws {
         try await call { $0.queue.pausedUntil = $0.clock.monotonic() + Int64(milliseconds) * 1_000 }
-        try await read { _, _ in }
+        try await read(deadline: .now + .milliseconds(milliseconds)) { _, _ in }
     }
 
     package func resume() { enter(.call { $0?.queue.pausedUntil = nil }) }

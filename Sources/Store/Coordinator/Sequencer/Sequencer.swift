@@ -143,13 +143,6 @@ package final class Sequencer: @unchecked Sendable {
         var readers: [Reader] = []
     }
 
-    /// A read of the state. Its result is delivered once everything that it saw is committed.
-    struct Reader {
-        let look: @Sendable (LedgerState, Judge) -> @Sendable () -> Void
-        let failed: @Sendable () -> Void
-        let deliver: @Sendable () -> Void
-    }
-
     enum LeadershipState {
         case follower
         /// The node is elected, but the entries of earlier leaders are not all committed, so nothing can be scored yet.
@@ -212,6 +205,8 @@ package final class Sequencer: @unchecked Sendable {
     /// Rises whenever speculations are undone. Once consensus has refused an entry, it refuses all later ones of the
     /// same epoch, because they were built on that entry.
     var epoch: UInt64 = 1
+    /// See `knowsItsDatabase`.
+    var hasSeenDatabase = false
     var lag: DatabaseLag
     var saver: StateSaver
     let judge: Judge
@@ -361,24 +356,6 @@ package final class Sequencer: @unchecked Sendable {
         }
     }
 
-    /// Reads the state on the sequencer's thread. Returns once everything that the read saw is committed.
-    ///
-    /// Throws `SequencerError.stopped`.
-    package func read<Value: Sendable>(_ look: @escaping @Sendable (LedgerState, Judge) -> Value) async throws -> Value
-    {
-        try await withCheckedThrowingContinuation { continuation in
-            let failed: @Sendable () -> Void = { continuation.resume(throwing: SequencerError.stopped) }
-            enter(
-                .call { sequencer in
-                    guard let sequencer else { return failed() }
-                    sequencer.read(failed: failed) { state, judge in
-                        let value = look(state, judge)
-                        return { continuation.resume(returning: value) }
-                    }
-                })
-        }
-    }
-
     func enter(_ input: Input) {
         let (isAccepted, isUrgent) = inbox.withLock { inbox in
             guard !inbox.isStopped else { return (false, false) }
@@ -503,13 +480,5 @@ package final class Sequencer: @unchecked Sendable {
             for reader in speculation.readers { reader.failed() }
         }
         speculations.removeAll()
-    }
-
-    func read(
-        failed: @escaping @Sendable () -> Void, _ look: @escaping @Sendable (LedgerState, Judge) -> @Sendable () -> Void
-    ) {
-        let deliver = look(state, judge)
-        guard !speculations.isEmpty else { return deliver() }
-        speculations[speculations.count - 1].readers.append(Reader(look: look, failed: failed, deliver: deliver))
     }
 }

@@ -57,6 +57,8 @@ package protocol LedgerDatabase: Sendable {
     func offer(_ bodies: OpenedBodies, at index: LogIndex)
     /// Tells the database which timeline the committed state has at this entry.
     func follow(_ timeline: Timeline?, at index: LogIndex)
+    /// Whether this process has seen that the database fits the log, and has no other timeline than this.
+    func fits(_ timeline: Timeline?) -> Bool
 }
 
 extension LedgerDatabase {
@@ -71,6 +73,9 @@ extension LedgerDatabase {
 
     /// For a database that can't outlive its cluster.
     package func follow(_ timeline: Timeline?, at index: LogIndex) {}
+
+    /// For a database that can't be mistaken for another.
+    package func fits(_ timeline: Timeline?) -> Bool { true }
 }
 
 extension LedgerStore: LedgerDatabase {
@@ -86,6 +91,11 @@ extension LedgerStore: LedgerDatabase {
                 completion(.failure(error))
             }
         }
+    }
+
+    package func fits(_ timeline: Timeline?) -> Bool {
+        let progress = progress
+        return progress.hasFitted && (progress.rootTimeline.map { $0 == timeline?.root.description } ?? true)
     }
 
     private func answer(_ question: LookUp) async throws -> LookUp.Answer {

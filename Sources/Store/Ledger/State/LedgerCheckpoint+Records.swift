@@ -9,8 +9,14 @@ extension LedgerCheckpoint {
     private static let folderSuffix = ".records"
 
     package static func recordFolder(index: LogIndex, in directory: String) -> String {
-        "\(directory)/\(fileName(index: index))\(folderSuffix)"
+        recordFolder(of: "\(directory)/\(fileName(index: index))")
     }
+
+    package static func recordFolder(of file: String) -> String { file + folderSuffix }
+
+    /// A second copy of a checkpoint's file, among its records. Records can be computed again from PostgreSQL, but the head
+    /// can't, and after an erasure a single node has only this checkpoint.
+    package static func sparePath(of file: String) -> String { recordFolder(of: file) + "/HEAD" }
 
     /// Writes the state's changes to its store, and saves that in `directory`. The caller then writes the file. No
     /// other copy of the state may write meanwhile. A state without storage has its records in the file.

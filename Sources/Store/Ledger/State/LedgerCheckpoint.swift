@@ -62,10 +62,17 @@ public struct LedgerCheckpoint: Sendable, Equatable {
     @discardableResult
     package func write(in directory: String, pace: Pace = .unlimited) throws(FileError) -> String {
         let path = "\(directory)/\(Self.fileName(index: index))"
+        try write(to: path, pace: pace)
+        if FileSystem.exists(Self.recordFolder(index: index, in: directory)) {
+            try write(to: Self.sparePath(of: path), pace: pace)
+        }
+        return path
+    }
+
+    private func write(to path: String, pace: Pace) throws(FileError) {
         let writer = try FileWriter(path: path, pace: pace, staysCached: false)
         try forEachPiece { piece throws(FileError) in try writer.write(piece) }
         try writer.finish()
-        return path
     }
 
     /// Passes the file's content to `consume` in pieces of at most 1 MiB. The digest at its end is computed on the way,
@@ -107,15 +114,39 @@ public struct LedgerCheckpoint: Sendable, Equatable {
         in directory: String, clusterID: String, pace: Pace = .unlimited
     ) throws(FileError) -> (checkpoint: LedgerCheckpoint?, damaged: [FileError]) {
         var damaged: [FileError] = []
-        for name in try FileSystem.names(in: directory).filter({ isFileName($0) }).sorted().reversed() {
+        for path in try paths(in: directory) {
             do throws(FileError) {
-                return (try load(path: "\(directory)/\(name)", clusterID: clusterID, pace: pace), damaged)
+                let checkpoint = try loadWithSpare(path: path, clusterID: clusterID, pace: pace) { damaged.append($0) }
+                return (checkpoint, damaged)
             } catch {
                 guard case .damaged = error else { throw error }
                 damaged.append(error)
             }
         }
         return (nil, damaged)
+    }
+
+    /// The files of the checkpoints in `directory`, newest first. Of some only the spare may be left.
+    package static func paths(in directory: String) throws(FileError) -> [String] {
+        let nameLength = fileName(index: .zero).count
+        let names = Set(try FileSystem.names(in: directory).map { String($0.prefix(nameLength)) })
+        let paths = names.filter { isFileName($0) }.sorted(by: >).map { "\(directory)/\($0)" }
+        return paths.filter { FileSystem.exists($0) || FileSystem.exists(sparePath(of: $0)) }
+    }
+
+    /// Reads a checkpoint's file, or its spare if the file is damaged. `onDamage` then gets the file's error.
+    package static func loadWithSpare(
+        path: String, clusterID: String, pace: Pace = .unlimited, onDamage: (FileError) -> Void
+    ) throws(FileError) -> LedgerCheckpoint {
+        do {
+            return try load(path: path, clusterID: clusterID, pace: pace)
+        } catch {
+            guard case .damaged = error,
+                let spare = try? load(path: sparePath(of: path), clusterID: clusterID, pace: pace)
+            else { throw error }
+            onDamage(error)
+            return spare
+        }
     }
 
     /// Reads one file.

@@ -62,6 +62,7 @@ final class Applier {
     /// The last transaction had no room for all that was committed.
     private var hasBacklog = false
     private var lastTransactionEnd: ContinuousClock.Instant?
+    private var lastHeartbeat = ContinuousClock.now
     /// Entries gather for so many times `gatherMilliseconds`.
     private var patience = 1
 
@@ -120,9 +121,10 @@ final class Applier {
         while !isClosing {
             do {
                 // A file that is no good is refused without waiting for the database.
-                _ = try installer.prepared()
+                let isToBeReplaced = try installer.prepared() != nil
                 var session = try ApplySession(
-                    configuration: configuration, interrupter: interrupter, identity: identity, logger: logger)
+                    configuration: configuration, interrupter: interrupter, identity: identity, logger: logger
+                ) { try accept($0, isToBeReplaced: isToBeReplaced) }
                 // Before anyone hears of content that is to be replaced: the log may not reach back to it.
                 let installed = try installIfAsked(&session)
                 attempts = 0
@@ -147,6 +149,25 @@ final class Applier {
     private var isClosing: Bool { signal.withLock { $0.isClosing } }
 
     // MARK: States
+
+    private struct Misfit: Error, CustomStringConvertible {
+        let description: String
+    }
+
+    /// Throws unless the log can go on where the database ends.
+    ///
+    /// - Parameter isToBeReplaced: a snapshot waits for its installation.
+    private func accept(_ stored: StoredLedger?, isToBeReplaced: Bool) throws {
+        try stored?.timeline?.isRelated(to: signal.withLock { $0.followed })
+        if !isToBeReplaced, stored?.isPartial != true, let reason = events.misfit(stored?.applied ?? .zero) {
+            throw Misfit(description: reason)
+        }
+        status.update { progress in
+            progress.hasFitted = true
+            progress.misfit = nil
+            progress.rootTimeline = stored?.timeline?.root
+        }
+    }
 
     private func opened(_ session: ApplySession) {
         let position = session.position
@@ -207,6 +228,7 @@ final class Applier {
         logger.warning(
             "database not available, trying again", metadata: ["attempt": "\(attempts)", "error": "\(error)"])
         status.update { progress in
+            progress.misfit = (error as? Misfit)?.description
             switch progress.state {
             case .ready, .installing:
                 progress.state = .lost(sinceMicroseconds: wallClockMicroseconds(), reason: "\(error)")
@@ -266,6 +288,7 @@ final class Applier {
                 patience = 1
             }
             try pollFlush(session)
+            try sendHeartbeatIfDue(session)
         }
     }
 
@@ -484,6 +507,13 @@ final class Applier {
         batchTimer.recordNanoseconds((ContinuousClock.now - started).nanoseconds)
         lagGauge.record(status.current.lag)
         events.onApplied(reached.index)
+    }
+
+    /// See `ApplyLock`.
+    private func sendHeartbeatIfDue(_ session: ApplySession) throws {
+        guard .now - lastHeartbeat >= ApplyLock.heartbeat else { return }
+        try session.connection.execute("SELECT")
+        lastHeartbeat = .now
     }
 
     private func pollFlush(_ session: ApplySession) throws {

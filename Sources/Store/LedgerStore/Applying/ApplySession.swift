@@ -19,8 +19,6 @@ struct AppliedPosition: Equatable {
 
 /// A connection over which this node alone may write to its database.
 struct ApplySession {
-    /// "Redoubt" in ASCII: one applier per database.
-    static let advisoryLock: Int64 = 0x52_6564_6F75_6274
     static let minimumServerVersion = 150_000
 
     let connection: PostgresConnection
@@ -38,41 +36,39 @@ struct ApplySession {
 
     /// Connects, takes the lock, brings the schema up to date and checks whose database it is; claims a fresh one.
     ///
-    /// A `LedgerStoreError` is final; `PostgresError` is a reason to try again later.
+    /// A `LedgerStoreError` is final; any other error is a reason to try again later.
+    ///
+    /// - Parameter accept: sees the database before anything in it is changed, and throws if it is the wrong one.
     init(
         configuration: PostgresConfiguration, interrupter: PostgresInterrupter, identity: LedgerStoreIdentity,
-        logger: Logger
+        logger: Logger, accept: (StoredLedger?) throws -> Void
     ) throws {
-        do throws(PostgresError) {
-            connection = try PostgresConnection(configuration, interrupter: interrupter)
-        } catch {
-            guard error.kind == .invalidConfiguration else { throw error }
-            throw LedgerStoreError.unsuitableDatabase(reason: error.message)
-        }
+        connection = try .toNodesDatabase(configuration, interrupter: interrupter)
         guard connection.serverVersion >= Self.minimumServerVersion else {
             throw LedgerStoreError.unsupportedServer(
                 version: connection.serverVersion, minimum: Self.minimumServerVersion)
         }
-        let hasLedger = try connection.hasLedger()
+        let stored = try StoredLedger.read(connection)
         if let encoding = connection.encoding, !["UTF8", "SQL_ASCII"].contains(encoding) {
             let reason = "its encoding \(encoding) can't hold every name: create the database with ENCODING 'UTF8'"
             // A ledger that is already stored in such a database must open.
-            guard hasLedger else { throw LedgerStoreError.unsuitableDatabase(reason: reason) }
+            guard stored != nil else { throw LedgerStoreError.unsuitableDatabase(reason: reason) }
             logger.error("replace this node's database", metadata: ["reason": "\(reason)"])
         }
         // Before the lock, which a foreign owner that is alive would hold for ever.
-        if hasLedger {
-            let row = try connection.query("SELECT cluster_id, node_id FROM ledger")
-            if row.rowCount > 0 { try Self.checkOwner(row, identity) }
+        try stored?.checkOwner(is: identity)
+        try accept(stored)
+        if try connection.query("SELECT current_setting('fsync') <> 'on'").bool(0, 0) {
+            logger.warning("PostgreSQL runs with fsync = off: a power cut may damage it beyond replay")
         }
-        try Self.takeLock(connection, logger: logger)
+        try ApplyLock.acquire(connection)
         let schema = try LedgerSchema.migrate(connection, for: identity)
-        let row = try connection.query(
-            "SELECT cluster_id, node_id, applied_index, last_entry_at, transactions FROM ledger")
-        try Self.checkOwner(row, identity)
+        // Another node may have claimed a fresh database meanwhile.
+        try StoredLedger.read(connection)?.checkOwner(is: identity)
+        let row = try connection.query("SELECT applied_index, last_entry_at, transactions FROM ledger")
         position = AppliedPosition(
-            index: try row.index(0, 2), lastEntryMicroseconds: try row.timestamp(0, 3),
-            transactions: Int(try row.int8(0, 4)), schema: schema)
+            index: try row.index(0, 0), lastEntryMicroseconds: try row.timestamp(0, 1),
+            transactions: Int(try row.int8(0, 2)), schema: schema)
         partitions = try Partitions(connection)
         presentPartition = PresentPartition(logger: logger)
         timeline = try StoredTimeline.read(connection)
@@ -104,28 +100,6 @@ struct ApplySession {
         try presentPartition.shorten(&partitions, connection)
         try partitions.add(for: extent, connection)
         try partitions.noteDays(of: extent, connection)
-    }
-
-    private static func checkOwner(_ row: PostgresResult, _ identity: LedgerStoreIdentity) throws {
-        let owner = LedgerStoreIdentity(clusterID: try row.text(0, 0), nodeID: NodeID(try row.bits(0, 1)))
-        guard owner == identity else { throw LedgerStoreError.foreignDatabase(expected: identity, found: owner) }
-    }
-
-    private static func takeLock(_ connection: PostgresConnection, logger: Logger) throws(PostgresError) {
-        let result = try connection.query(
-            """
-            SELECT pg_is_in_recovery(), current_setting('fsync') = 'on',
-                NOT pg_is_in_recovery() AND pg_try_advisory_lock($1)
-            """, [.int8(advisoryLock)])
-        if try result.bool(0, 0) {
-            throw PostgresError(.connectFailed, "the server is a standby or still recovering")
-        }
-        if try !result.bool(0, 1) {
-            logger.warning("PostgreSQL runs with fsync = off: a power cut may damage it beyond replay")
-        }
-        guard try result.bool(0, 2) else {
-            throw PostgresError(.connectFailed, "another session applies to this database")
-        }
     }
 }
 

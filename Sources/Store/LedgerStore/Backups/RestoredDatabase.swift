@@ -58,7 +58,7 @@ package struct RestoredDatabase: Sendable {
         try checkIsFree(orOwn: true)
         let connection = try connect()
         guard try connection.hasLedger() else { return }
-        try connection.execute("SET lock_timeout = '2s'; SELECT pg_advisory_lock(\(ApplySession.advisoryLock))")
+        try connection.execute("SET lock_timeout = '2s'; SELECT pg_advisory_lock(\(ApplyLock.key))")
         let tables = LedgerTable.all(inSchema: try LedgerSchema.emptyDerivedTables(connection))
         try connection.execute("TRUNCATE \(tables.map(\.rawValue).joined(separator: ", "))")
     }

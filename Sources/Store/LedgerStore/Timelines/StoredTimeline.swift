@@ -33,18 +33,24 @@ struct StoredTimeline: Equatable {
         guard row.rowCount == 1 else { return nil }
         return StoredTimeline(id: try row.text(0, 0), root: try row.text(0, 1), knownAt: try row.index(0, 2))
     }
+
+    /// False while the state has too few entries to show it. Throws if the state has another timeline.
+    @discardableResult
+    func isRelated(to state: Followed) throws(LedgerStoreError) -> Bool {
+        if root == state.timeline?.root.description { return true }
+        if state.timeline == nil, state.index < knownAt { return false }
+        throw .unsuitableDatabase(
+            reason:
+                "it holds timeline \(id), and the data directory has another: one of the two is of an earlier cluster with "
+                + "the same id. Nothing was changed. Check the settings postgres and data_directory. If the database is "
+                + "the earlier one, keep it, and create another for this node")
+    }
 }
 
 extension ApplySession {
     /// Stores the state's timeline, and returns whether entries may be applied. Throws if the database has an unrelated one.
     mutating func follow(_ state: StoredTimeline.Followed) throws -> Bool {
-        if let timeline, timeline.root != state.timeline?.root.description {
-            if state.timeline == nil, state.index < timeline.knownAt { return false }
-            throw LedgerStoreError.unsuitableDatabase(
-                reason:
-                    "it holds timeline \(timeline.id), of an earlier cluster with the same id. Nothing was changed: "
-                    + "save what you need of it, and give this node an empty database")
-        }
+        guard try timeline?.isRelated(to: state) ?? true else { return false }
         guard let own = state.timeline, timeline?.id != own.id.description else { return true }
         try connection.query(
             "INSERT INTO timeline VALUES (true, $1, $2, $3) ON CONFLICT (only_row) DO UPDATE SET id = $1",

@@ -21,8 +21,8 @@ import Synchronization
 /// A `StreamedInstall` writes the note only after PostgreSQL, which takes the pieces as they come from the leader.
 ///
 /// After a crash in between, `resume` first updates the checkpoint and the log from the snapshot. The store then starts
-/// with it (`LedgerStoreOptions.firstSnapshotPath`), and `noteProgress` removes the note and the file once PostgreSQL
-/// has it.
+/// with it (`LedgerStoreOptions.firstSnapshotPath`), and `finishResumed` removes the note and the file once
+/// PostgreSQL has it.
 package final class SnapshotInstallation: Sendable {
     /// The event that completes the current installation.
     private enum Pending: Sendable {
@@ -149,17 +149,22 @@ package final class SnapshotInstallation: Sendable {
     /// later.
     package func expectDatabaseAhead() throws(FileError) { try FileSystem.replace(ahead, by: []) }
 
-    /// To be called about once a second.
-    ///
-    /// - Parameter lastIndex: the last index of the log.
-    package func noteProgress(of store: LedgerStore, lastIndex: LogIndex) {
-        guard store.state == .ready else { return }
+    /// To be called when the store is ready, before it applies an entry. Otherwise a restart could take PostgreSQL back to
+    /// the snapshot from a newer schema, in which the following entries would give other rows.
+    package func finishResumed() {
         let done = pending.withLock { pending -> String? in
             guard case .database(let path) = pending else { return nil }
             pending = nil
             return path
         }
         if let done { disk.sync { remove(done) } }
+    }
+
+    /// To be called about once a second.
+    ///
+    /// - Parameter lastIndex: the last index of the log.
+    package func noteProgress(of store: LedgerStore, lastIndex: LogIndex) {
+        guard store.state == .ready else { return }
         // The log has caught up with the database and must not fall behind it again. While a snapshot is being
         // installed, the database is about to be ahead once more.
         if isDatabaseAhead, unfinished == nil, store.appliedIndex > .zero, lastIndex >= store.appliedIndex {
