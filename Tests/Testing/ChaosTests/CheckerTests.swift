@@ -215,6 +215,26 @@ struct CheckerTests {
         #expect(!RunVerdict(lost, isTimed: false).isMatterOfTime)
     }
 
+    @Test("A status that says Protected after ten seconds of failed payments is found")
+    func protection() {
+        func result(failingSeconds: Int64, warningNode: Int? = nil) -> CheckResult.Verdict {
+            verdict(ProtectionChecker()) { history in
+                for second in 10...10 + failingSeconds {
+                    let at = second * 1_000_000
+                    history.calls.append(HistoryFixture.call(900, .pay, .unknown, ["txn_x"], at: at, status: 504))
+                    history.views += (1...3).map { (node: Int) in
+                        HistoryFixture.record([
+                            "node": node, "at": at, "ready": true, "isProtected": node != warningNode,
+                        ])
+                    }
+                }
+            }
+        }
+        #expect(result(failingSeconds: 12) == .failed)
+        #expect(result(failingSeconds: 8) == .passed)
+        #expect(result(failingSeconds: 12, warningNode: 2) == .passed)
+    }
+
     @Test("A node that takes up too much is found")
     func bounds() {
         #expect(verdict(BoundsChecker()) { $0.views[0].residentBytes = 2 << 30 } == .failed)

@@ -41,6 +41,7 @@ package struct RunVerdict: Sendable, Codable {
             DerivedChecker(), DeliveryChecker(), DecisionChecker(), AnswerChecker(), RegisterChecker(),
             MonotonicChecker(), OutcomeChecker(), ContinuityChecker(), LatencyChecker(isTimed: isTimed),
             AvailabilityChecker(isTimed: isTimed), RecoveryChecker(isTimed: isTimed), BoundsChecker(),
+            ProtectionChecker(),
         ]
     }
 

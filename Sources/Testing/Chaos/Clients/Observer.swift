@@ -58,7 +58,8 @@ final class Observer: @unchecked Sendable {
         return ViewRecord(
             node: node, at: at, ready: readiness.isSuccess, leader: view.leader.map { Int($0) }, term: view.term,
             commit: view.commitIndex, applied: view.appliedIndex,
-            boot: view.identity.map { "\($0.life).\($0.boot)" })
+            boot: view.identity.map { "\($0.life).\($0.boot)" },
+            isProtected: !((view.problems ?? []) + view.clusterProblems).contains(where: \.endsProtection))
     }
 }
 

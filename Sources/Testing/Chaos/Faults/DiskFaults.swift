@@ -57,21 +57,28 @@ extension ClusterFault {
     }
 
     /// A node's disk stalls: every write and sync waits until the fault's end.
-    package static func diskStall(_ target: FaultTarget) -> ClusterFault {
-        ClusterFault("disk-stall-\(target.word)", shims: [.disk]) { site in
-            let node = try await site.victim(target)
-            let control = site.cluster.layout.control(node)
-            try? FileManager.default.removeItem(atPath: control + "/stalled")
-            site.atEnd { try FileManager.default.removeItem(atPath: control + "/stall") }
-            try Data().write(to: URL(fileURLWithPath: control + "/stall"))
+    /// - Parameter target: nil for all nodes at once.
+    package static func diskStall(_ target: FaultTarget?) -> ClusterFault {
+        ClusterFault("disk-stall-\(target?.word ?? "all")", shims: [.disk]) { site in
+            let nodes = try await site.victims(target)
+            let controls = nodes.map(site.cluster.layout.control)
+            for control in controls {
+                try? FileManager.default.removeItem(atPath: control + "/stalled")
+                site.atEnd { try FileManager.default.removeItem(atPath: control + "/stall") }
+                try Data().write(to: URL(fileURLWithPath: control + "/stall"))
+            }
             let began = monotonicMicroseconds()
             return {
-                let waits = FileManager.default.contents(atPath: control + "/stalled")?.count ?? 0
-                // After 2.9 s a leader has to have handed over.
-                if waits > 0, monotonicMicroseconds() - began > 2_900_000, await site.cluster.leader() == node {
-                    throw ChaosError.node(node, "still leads though its disk stalls")
+                let waits = controls.reduce(0) {
+                    $0 + (FileManager.default.contents(atPath: $1 + "/stalled")?.count ?? 0)
                 }
-                return waits > 0 ? "\(waits) writes or syncs waited, node \(node)" : nil
+                // After 2.9 s a leader has to have handed over, if another node can write.
+                if target != nil, waits > 0, monotonicMicroseconds() - began > 2_900_000,
+                    await site.cluster.leader() == nodes[0]
+                {
+                    throw ChaosError.node(nodes[0], "still leads though its disk stalls")
+                }
+                return waits > 0 ? "\(waits) writes or syncs waited, nodes \(nodes)" : nil
             }
         }
     }

@@ -141,6 +141,8 @@ package struct ViewRecord: Codable, Sendable, Equatable {
     package var applied: UInt64?
     /// Identifies the node's life and its start in that life.
     package var boot: String?
+    /// Whether its status has no problem that ends the protection.
+    package var isProtected: Bool?
     package var residentBytes: Int?
     package var diskBytes: Int?
 }

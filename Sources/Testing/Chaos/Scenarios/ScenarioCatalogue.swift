@@ -77,6 +77,9 @@ package enum ScenarioCatalogue {
         .repeating("disk-stall", "A node's disk stalls for a while.", for: 3_000...6_000) {
             .diskStall($0.oneIn(3) ? .follower : .leader)
         },
+        .repeating("disk-stall-all", "All disks stall, and the status must say so.", for: 14_000...16_000) { _ in
+            .diskStall(nil)
+        },
         .repeating(
             "power-loss", "Nodes end, and what they had not synced is gone.", isQuick: true, for: 300...2_000
         ) { .powerLoss($0.oneIn(3) ? .leader : nil) },
