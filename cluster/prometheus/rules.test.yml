@@ -504,6 +504,20 @@ tests:
               summary: Node 2 can't write (database).
               description: "`redoubt cluster status` says why. The node goes on by itself when there is space."
 
+  - name: a leader that stores no payment
+    interval: 1m
+    input_series:
+      - { series: 'redoubt_problem{node="2",kind="not_storing"}', values: "0 1 1 1" }
+    alert_rule_test:
+      - { eval_time: 1m, alertname: RedoubtNotStoring, exp_alerts: [] }
+      - eval_time: 3m
+        alertname: RedoubtNotStoring
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: A node leads, but the cluster stores no payment.
+              description: "`redoubt cluster status` says why."
+
   - name: problems that leave the business unprotected, or soon will
     interval: 1m
     input_series:

@@ -24,6 +24,13 @@ groups:
         annotations:
           summary: No node leads, so the cluster accepts nothing.
           description: A majority of the members must run and reach each other. `redoubt cluster status` shows their connections.
+      - alert: RedoubtNotStoring
+        expr: max(redoubt_problem{kind="not_storing"}) == 1
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: A node leads, but the cluster stores no payment.
+          description: "`redoubt cluster status` says why."
       - alert: RedoubtLeaderChangesOften
         expr: max(max_over_time(redoubt_raft_term[15m]) - min_over_time(redoubt_raft_term[15m])) > 5
         labels: { severity: warning }
