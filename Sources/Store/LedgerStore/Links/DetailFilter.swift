@@ -5,17 +5,18 @@ import Detection
 /// These keys have a Bloom filter of their own, behind that of the other keys, so they slow no other search. A payment may
 /// have several keys of one kind, such as `card` and `card_id`. So its entry has no lane for each, but one small Bloom
 /// filter for all of them.
-enum DetailFilter {
+package enum DetailFilter {
     /// With these bytes two blocks still fit a page. A full block sets a fifth of the bits.
-    static let byteCount = 1_792
+    package static let byteCount = 1_792
     /// The lanes of an entry's mark that have its small filter.
     static let lanes = 5...6
 
     private static let bitsPerKey = 4
 
     /// The bits that stand for a key, counted from the beginning of this filter.
-    static func bits(of key: UInt64) -> SIMD4<UInt64> {
-        ((SIMD4(repeating: key) &>> SIMD4(0, 16, 32, 48)) & 0xFFFF) &* UInt64(byteCount * UInt8.bitWidth) &>> 16
+    package static func bits(of key: UInt64) -> SIMD4<UInt64> {
+        let fractions = (SIMD4(repeating: key) &>> SIMD4(0, 16, 32, 48)) & 0xFFFF
+        return (fractions &* UInt64(byteCount * UInt8.bitWidth)) &>> 16
     }
 
     /// About one other payment in a hundred has all the bits of a key.
