@@ -119,9 +119,13 @@ class OneNode(ClusterTest):
     @unittest.skipUnless(has_namespaces(), NEEDS_ROOT)
     @only_full
     def test_on_a_full_disk_it_is_not_protected_and_still_answers(self):
+        self.pay("ada", "order-0")
+        # From now on the state has files.
+        self.erase("eve")
         self.move_to_small_disk(self.node, 1, megabytes=200)
         self.node.shell("start_node 1; wait_ready 1")
         subprocess.run(["dd", "if=/dev/zero", f"of={self.data}/ballast", "bs=4k"], capture_output=True, check=False)
+        self.assertIn("MiB more free space", self.node.refusal("rules", "backtest", "--version", "as-they-were"))
         large = json.dumps(PAYMENT | {"fields": {f"text{number}": "x" * 990 for number in range(15)}})
         headers = {"Content-Type": "application/x-ndjson"}
         while self.node.request("POST", "/transactions/batch", "\n".join([large] * 200), headers)[0] < 300:

@@ -18,28 +18,31 @@ package enum DamagedFile: String, Sendable {
 /// Faults of the disks under nodes' data directories.
 extension ClusterFault {
     /// A node's file system has no space left. Needs a scenario whose data directories are file systems of their own.
-    static func diskFull(_ target: FaultTarget) -> ClusterFault {
-        ClusterFault("disk-full-\(target.word)", needs: [.mounts]) { site in
+    /// - Parameter target: nil for all nodes at once.
+    static func diskFull(_ target: FaultTarget?) -> ClusterFault {
+        ClusterFault("disk-full-\(target?.word ?? "all")", needs: [.mounts]) { site in
             guard site.cluster.settings.dataMegabytes != nil else {
                 throw ChaosError.missing("disk-full needs a scenario with small file systems")
             }
-            let node = try await site.victim(target)
-            let data = site.cluster.layout.data(node)
-            site.atEnd { try FileManager.default.removeItem(atPath: data + "/ballast") }
-            try fill(data + "/ballast")
-            // The node frees space itself when it compacts its log, as after each erasure.
+            let nodes = try await site.victims(target)
+            let directories = nodes.map(site.cluster.layout.data)
+            let ballasts = directories.map { $0 + "/ballast" }
+            for ballast in ballasts {
+                site.atEnd { try FileManager.default.removeItem(atPath: ballast) }
+                try fill(ballast)
+            }
+            // A node frees space itself when it compacts its log, as after each erasure.
             let refilling = Task {
-                while (try? await Task.sleep(for: .milliseconds(100))) != nil { try fill(data + "/ballast") }
+                while (try? await Task.sleep(for: .milliseconds(100))) != nil { try ballasts.forEach(fill) }
             }
             site.atEnd {
                 refilling.cancel()
                 try await refilling.value
             }
             return {
-                try fill(data + "/ballast")
-                var status = statvfs()
-                let free = statvfs(data, &status) == 0 ? Int(status.f_bavail) * Int(status.f_frsize) : 0
-                return free < 1 << 20 ? "\(free >> 10) KiB free, node \(node)" : nil
+                try ballasts.forEach(fill)
+                let free = directories.map(FileSystem.freeBytes).max() ?? 0
+                return free < 1 << 20 ? "\(free >> 10) KiB free, nodes \(nodes)" : nil
             }
         }
     }
@@ -57,28 +60,21 @@ extension ClusterFault {
     }
 
     /// A node's disk stalls: every write and sync waits until the fault's end.
-    /// - Parameter target: nil for all nodes at once.
-    package static func diskStall(_ target: FaultTarget?) -> ClusterFault {
-        ClusterFault("disk-stall-\(target?.word ?? "all")", shims: [.disk]) { site in
-            let nodes = try await site.victims(target)
-            let controls = nodes.map(site.cluster.layout.control)
-            for control in controls {
-                try? FileManager.default.removeItem(atPath: control + "/stalled")
-                site.atEnd { try FileManager.default.removeItem(atPath: control + "/stall") }
-                try Data().write(to: URL(fileURLWithPath: control + "/stall"))
-            }
+    package static func diskStall(_ target: FaultTarget) -> ClusterFault {
+        ClusterFault("disk-stall-\(target.word)", shims: [.disk]) { site in
+            let node = try await site.victim(target)
+            let control = site.cluster.layout.control(node)
+            try? FileManager.default.removeItem(atPath: control + "/stalled")
+            site.atEnd { try FileManager.default.removeItem(atPath: control + "/stall") }
+            try Data().write(to: URL(fileURLWithPath: control + "/stall"))
             let began = monotonicMicroseconds()
             return {
-                let waits = controls.reduce(0) {
-                    $0 + (FileManager.default.contents(atPath: $1 + "/stalled")?.count ?? 0)
+                let waits = FileManager.default.contents(atPath: control + "/stalled")?.count ?? 0
+                // After 2.9 s a leader has to have handed over.
+                if waits > 0, monotonicMicroseconds() - began > 2_900_000, await site.cluster.leader() == node {
+                    throw ChaosError.node(node, "still leads though its disk stalls")
                 }
-                // After 2.9 s a leader has to have handed over, if another node can write.
-                if target != nil, waits > 0, monotonicMicroseconds() - began > 2_900_000,
-                    await site.cluster.leader() == nodes[0]
-                {
-                    throw ChaosError.node(nodes[0], "still leads though its disk stalls")
-                }
-                return waits > 0 ? "\(waits) writes or syncs waited, nodes \(nodes)" : nil
+                return waits > 0 ? "\(waits) writes or syncs waited, node \(node)" : nil
             }
         }
     }

@@ -77,15 +77,16 @@ package enum ScenarioCatalogue {
         .repeating("disk-stall", "A node's disk stalls for a while.", for: 3_000...6_000) {
             .diskStall($0.oneIn(3) ? .follower : .leader)
         },
-        .repeating("disk-stall-all", "All disks stall, and the status must say so.", for: 14_000...16_000) { _ in
-            .diskStall(nil)
-        },
         .repeating(
             "power-loss", "Nodes end, and what they had not synced is gone.", isQuick: true, for: 300...2_000
         ) { .powerLoss($0.oneIn(3) ? .leader : nil) },
         .repeating("disk-full", "No space is left for a node's data.", dataMegabytes: 400, for: 4_000...8_000) {
             .diskFull(leaderOrFollower(&$0))
         },
+        .repeating(
+            "disk-full-all", "No node has space left, until payments fail. The status must say so.", dataMegabytes: 400,
+            for: 30_000...32_000
+        ) { _ in .diskFull(nil) },
         .repeating("bit-flip", "A bit of a node's log is flipped.", for: 3_000...5_000) { _ in
             .bitFlip(.log, of: .follower)
         },
