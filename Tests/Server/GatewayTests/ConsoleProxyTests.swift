@@ -13,7 +13,7 @@ struct ConsoleProxyTests {
     /// A proxy that runs.
     private struct Console {
         let port: Int
-        /// Of the printed link.
+        /// The path and the query of the printed link.
         let target: String
         /// The browser's; nil for a program that knows only the port.
         var cookie: String?
@@ -88,9 +88,8 @@ struct ConsoleProxyTests {
             sick.backend.state.withLock { $0.failure = failure }
             try await TestGateway.run { gateway in
                 try await Self.run([away, Self.node(sick), Self.node(gateway)]) { console in
-                    let (change, read) = (
-                        try await Self.post(console), try await Self.request("GET", console, "/lists")
-                    )
+                    let change = try await Self.post(console)
+                    let read = try await Self.request("GET", console, "/lists")
                     #expect((change.status, read.status) == (202, 200))
                     #expect(gateway.backend.submissions.count == 1)
                 }

@@ -8,7 +8,7 @@ import Security
 
 /// Finds other customers' transfers to erased customers, and proposes a `PayeeErasure` for each page of them.
 ///
-/// A transfer that is done is not found again. So a new leader simply begins anew, and so does a restored cluster.
+/// A transfer that is done is not found again. So a new leader simply begins again, and so does a restored cluster.
 struct PayeeSweep {
     private var erasures: ArraySlice<Erasure>
     private var cursor: TransactionCursor?

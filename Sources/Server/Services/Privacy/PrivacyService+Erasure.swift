@@ -65,9 +65,9 @@ extension PrivacyService {
     struct Identification {
         /// All keys for `PrivacyChange.erase`, in its order.
         let keys: [UInt64]
-        /// Those of the subject's text as an id.
+        /// The keys of the subject's text as an id.
         let spellings: [UInt64]
-        /// Those that the payments have.
+        /// The customers' keys in the payments.
         let userKeys: [UInt64]
         let searchKeys: [UInt64]
         let traces: CustomerTraces
@@ -211,7 +211,7 @@ extension PrivacyService {
         return receipt
     }
 
-    /// Those with higher numbers, once this node's PostgreSQL has applied them, and an entry at or after the last.
+    /// Returns the erasures with higher numbers, once this node's PostgreSQL has applied them, and an entry at or after the last.
     package func appliedErasures(after number: UInt64) async throws -> (erasures: [Erasure], index: LogIndex) {
         let (privacy, index) = try await coordinator.read { state, _ in (state.privacy, state.applied) }
         try await store.waitUntilApplied(index, deadline: coordinator.requestDeadline)
