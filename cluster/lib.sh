@@ -289,10 +289,11 @@ wait_listening() {
     need_running "$1"
 }
 
-# Waits a few seconds for a node that answers to accept its database. It may also run without one.
-wait_connected() {
-    local end=$((SECONDS + 5))
-    until [[ $(node_get "$1" /cluster 2>/dev/null) == *'"state":"connected"'* ]] || ((SECONDS >= end)); do
+# A node that answers may still refuse its database or its log. So this waits for it to be ready, but only a few seconds,
+# because it may also run without that.
+wait_settled() {
+    local end=$((SECONDS + 4))
+    until is_ready "$1" || ((SECONDS >= end)); do
         need_running "$1"
         pause 0.05
     done
@@ -327,7 +328,7 @@ wait_answer() {
         fi
         pause 0.05
     done
-    wait_connected "$1"
+    wait_settled "$1"
 }
 
 # Prints what a node has last said of a conversion. That takes as long as its payments need, and reports every few seconds.

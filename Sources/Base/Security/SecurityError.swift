@@ -19,7 +19,8 @@ public enum SecurityError: Error, Equatable, Sendable, CustomStringConvertible {
         case .wrongKey(let record, let loaded): "sealed with key \(record), but the loaded key is \(loaded)"
         case .missingKey(let id): "the key file lacks the sealing key \(id), which the cluster needs"
         case .wrongIndexKey(let found, let expected):
-            "the key file has the index key \(found), and the cluster has \(expected): copy the file of another node"
+            "the key file has the index key \(found), and the cluster has \(expected): check the setting sealing_key, "
+                + "or copy the file of another node"
         case .tampered: "the sealed content or its associated data were changed"
         case .notSealed(let reason): "not a sealed record: \(reason)"
         }

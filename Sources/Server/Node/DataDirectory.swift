@@ -101,6 +101,8 @@ package struct DataDirectory: Sendable {
 
     var hasLog: Bool { !((try? FileManager.default.contentsOfDirectory(atPath: log)) ?? []).isEmpty }
 
+    var hasCheckpoint: Bool { (try? LedgerCheckpoint.paths(in: checkpoints))?.isEmpty == false }
+
     /// The size of the newest checkpoint's records.
     var recordBytes: Int {
         guard let newest = try? LedgerCheckpoint.paths(in: checkpoints).first else { return 0 }

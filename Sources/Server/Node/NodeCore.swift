@@ -60,6 +60,7 @@ final class NodeCore: Sendable {
         let (initial, lost) = try recovery.start(
             founding: identity.founding, logBase: recovered.baseIndex, history: history)
         lostState = lost
+        try initial.state.control.activateKey(in: sealer)
         let committed = lost?.index ?? initial.index
         try Self.check(recovered, against: committed, logger)
 

@@ -13,12 +13,18 @@ enum NodeFault: Error, CustomStringConvertible {
     case logBehindCheckpoint(logEndsAt: LogIndex, checkpoint: LogIndex)
     /// There is a log but no identity file.
     case identityMissing(path: String)
+    case identityDamaged(FileError)
+    case logMissing(path: String)
     case dataDirectory(path: String, reason: String)
     /// The only founder has an empty data directory, but its database has entries.
     case emptyDataDirectory(path: String, applied: LogIndex)
     /// The node would have to get its data from another voter, and there is none.
     case noOtherCopy(reason: String)
     case recoveryBeforeConversion
+
+    private static let missingPartStep =
+        "Put the right one back. If it is lost and a majority of the other nodes is well, move the data directory away, and "
+        + "this node gets a copy. Otherwise restore a backup"
 
     var description: String {
         switch self {
@@ -28,10 +34,12 @@ enum NodeFault: Error, CustomStringConvertible {
                 + "If no other node has the data, restore a backup"
         case .logBehindCheckpoint(let last, let checkpoint):
             "the log ends at \(last), but a checkpoint was written at \(checkpoint): "
-                + "the log of this node's data directory was lost or replaced by an older copy"
+                + "the log of this node's data directory was lost or replaced by an older copy. \(Self.missingPartStep)"
+        case .logMissing(let path):
+            "\(path) is empty or missing, but there is a checkpoint beside it. \(Self.missingPartStep)"
         case .identityMissing(let path):
-            "\(path) is missing, but there is a log beside it: put the file back, or empty the data directory, and the node "
-                + "will join the cluster again"
+            "\(path) is missing, but there is a log beside it. \(Self.missingPartStep)"
+        case .identityDamaged(let error): "\(error). \(Self.missingPartStep)"
         case .recoveryBeforeConversion:
             "this node's data must be converted, and that can't be part of a recovery: recover it with the program that "
                 + "has stored it, start it once with that program, and then with this one"

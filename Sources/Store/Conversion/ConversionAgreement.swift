@@ -43,6 +43,18 @@ package final class ConversionAgreement: Sendable {
         package let description: String
     }
 
+    /// A state from such tables would look sound, and know too little for ever.
+    private struct MissingPayments: Error, CustomStringConvertible {
+        let rows: Int
+        let applied: Int
+
+        var description: String {
+            "the state can't be computed from PostgreSQL, which has \(rows) of its \(applied) payments. The old checkpoint "
+                + "stays. Put the rows back, or restore a backup. To go on without them, run "
+                + "UPDATE ledger SET transactions = \(rows) in that database"
+        }
+    }
+
     private static let pause: TimeInterval = 0.02
     private static let reportInterval = Duration.seconds(10)
 
@@ -71,7 +83,8 @@ package final class ConversionAgreement: Sendable {
         let end = try followLog(from: start, progress)
         // This node takes no payments until it has finished, so the first member that has finished must lead.
         try blockUntilDone { [replica] in await replica.setMayLead(false, because: .content) }
-        var state = try rebuild(end.state, savingIn: directory, progress)
+        var state = try rebuild(
+            end.state, isHealing: start.state.clusterVersion == .latest, savingIn: directory, progress)
         try LedgerCheckpoint(
             savingRecordsOf: &state, in: checkpoints, clusterID: end.clusterID, term: end.term,
             membership: end.membership
@@ -125,9 +138,11 @@ package final class ConversionAgreement: Sendable {
     }
 
     /// Waits for PostgreSQL as long as it takes.
-    private func rebuild(_ state: LedgerState, savingIn directory: String, _ progress: (String) -> Void) throws
-        -> LedgerState
-    {
+    ///
+    /// - Parameter isHealing: the node's records are damaged. Its tables then have to be whole.
+    private func rebuild(
+        _ state: LedgerState, isHealing: Bool, savingIn directory: String, _ progress: (String) -> Void
+    ) throws -> LedgerState {
         // Earlier programs refuse the log from now on.
         replica.upgradeLog(to: .latest)
         store.follow(state.timeline, at: state.applied)
@@ -140,8 +155,12 @@ package final class ConversionAgreement: Sendable {
                 if store.appliedIndex > state.applied {
                     onFailure(LeftBehind(description: "PostgreSQL has entries from after the conversion"))
                 }
+                let history = try store.openHistory(interrupter: PostgresInterrupter())
+                if isHealing, case let rows = try history.countPayments(), rows != history.transactions {
+                    throw MissingPayments(rows: rows, applied: history.transactions)
+                }
                 var rebuild = StateRebuild(for: state, storage: storage, sealer: sealer, savingIn: directory)
-                return try rebuild.run(on: store.openHistory(interrupter: PostgresInterrupter()), progress: progress)
+                return try rebuild.run(on: history, progress: progress)
             } catch LedgerStoreError.notAppliedInTime(_, let applied) {
                 progress("It waits for PostgreSQL, which has entry \(applied) of \(state.applied)")
             } catch let error as PostgresError where error.isTemporary {

@@ -26,6 +26,7 @@ package struct StateRebuild {
 
     private let target: LedgerState
     private let storage: StateStorage
+    private let sealer: Sealer
     private let directory: String?
     private let judge = Judge()
     private var replay: LedgerHistoryReplay
@@ -47,6 +48,7 @@ package struct StateRebuild {
     package init(for target: LedgerState, storage: StateStorage, sealer: Sealer, savingIn directory: String? = nil) {
         self.target = target
         self.storage = storage
+        self.sealer = sealer
         self.directory = directory
         replay = LedgerHistoryReplay(in: storage.makeRecordStorage(), sealer: sealer, merchantNames: sealer.blindIndex)
         replay.expect(target.privacy.erasures)
@@ -66,7 +68,7 @@ package struct StateRebuild {
             try indexNextRows(history)
         }
         var state = target
-        state.finishConversion(profiles: replay.profiles, budgets: budgets)
+        state.finishConversion(profiles: replay.profiles, budgets: budgets, sealer: sealer)
         return state
     }
 

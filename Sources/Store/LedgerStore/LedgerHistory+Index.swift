@@ -3,6 +3,11 @@ import Postgres
 
 /// The rows of which the state's index is made, page by page.
 extension LedgerHistory {
+    /// The rows in the table. It differs from `transactions` if somebody else has deleted or added some.
+    package func countPayments() throws -> Int {
+        Int(try idleConnection.query("SELECT count(*) FROM transactions").int8(0, 0))
+    }
+
     /// With their references, by rising id.
     package func indexedPayments(from first: TransactionID, limit: Int) throws -> [StoredPaymentRow] {
         let rows = try idleConnection.query(

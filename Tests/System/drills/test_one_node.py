@@ -53,6 +53,11 @@ class OneNode(ClusterTest):
             return self.node.ask("GET", path)
         return {}
 
+    def damage_records(self):
+        for table in self.data.glob("checkpoints/*.records/*.sst"):
+            with table.open("r+b") as file:
+                file.write(bytes(range(64)))
+
     def wait_for_event(self, words):
         eventually(words, lambda: words in (self.data / "history.jsonl").read_text())
         self.node.shell("wait_ready 1")
@@ -67,9 +72,7 @@ class OneNode(ClusterTest):
         name = Path(f"/proc/{self.node.pid(1)}/comm").read_text()
         for head in self.data.glob("checkpoints/*.checkpoint"):
             head.unlink()
-        for table in self.data.glob("checkpoints/*.records/*.sst"):
-            with table.open("r+b") as file:
-                file.write(bytes(range(64)))
+        self.damage_records()
 
         self.wait_for_event("converted")
         self.assertEqual(Path(f"/proc/{self.node.pid(1)}/comm").read_text(), name)
@@ -79,6 +82,30 @@ class OneNode(ClusterTest):
         self.assertIn("erasure", str(self.pay("eve", "order-2")))
         self.assertEqual(self.node.request("GET", "/transactions/order-2")[0], 404)
         self.assertEqual(list(self.data.glob("former-*")), [])
+
+    def test_it_refuses_another_key_although_its_log_has_no_payment(self):
+        self.pay("ada", "order-1")
+        self.erase("eve")
+        self.node.kill_all()
+        key = self.node.keys / "sealing.key"
+        right = key.read_text()
+        key.write_text("5" * 64 + "\n")
+        self.assertIn("check the setting sealing_key", self.node.script("start", 1, fails=True))
+        key.write_text(right)
+        self.node.script("start", 1)
+        self.assertEqual(eventually("the profile", lambda: self.answer("/users/ada/profile"))["payments"], 1)
+
+    @only_full
+    def test_it_computes_no_state_from_tables_that_lack_payments(self):
+        self.pay("ada", "order-1")
+        self.erase("eve")
+        self.node.query("CREATE TABLE kept AS TABLE transactions; DELETE FROM transactions")
+        self.damage_records()
+        eventually("the refusal", lambda: "has 0 of its 1 payments" in self.node.log(1))
+        self.node.kill_all()
+        self.node.query("INSERT INTO transactions TABLE kept; DROP TABLE kept")
+        self.node.script("start", 1)
+        self.assertEqual(eventually("the profile", lambda: self.answer("/users/ada/profile"))["payments"], 1)
 
     @only_full
     def test_it_changes_nothing_without_a_checkpoint_and_starts_when_that_is_back(self):

@@ -80,9 +80,7 @@ actor BootClaimDriver {
     func settle(_ fit: DatabaseFit) async throws -> Outcome {
         let membership = directory.knownMembers
         register = try BootRegister.read(path: directory.register) ?? BootRegister()
-        var identity = try NodeIdentity.read(path: directory.identity)
-        if identity == nil, directory.hasLog { throw NodeFault.identityMissing(path: directory.identity) }
-        try identity.map(checkIsOwn)
+        var identity = try readIdentity()
         let withdrawalReason = try directory.removeWithdrawal()
         if let reason = directory.givenUpReason, let old = identity {
             identity = try beginNewLife(because: reason, witnesses: old.record.witnesses)
@@ -95,6 +93,22 @@ actor BootClaimDriver {
             waiter = continuation
             if withdrawal == nil { begin(identity, membership: membership) }
         }
+    }
+
+    /// Nil for an empty directory. Throws if the directory is another node's, or has lost a part.
+    private func readIdentity() throws -> NodeIdentity? {
+        let identity: NodeIdentity?
+        do {
+            identity = try NodeIdentity.read(path: directory.identity)
+        } catch FileError.damaged(let path, let reason) {
+            throw NodeFault.identityDamaged(.damaged(path: path, reason: reason))
+        }
+        // A crash may have interrupted the move of an old life.
+        guard directory.givenUpReason == nil else { return identity }
+        if identity == nil, directory.hasLog { throw NodeFault.identityMissing(path: directory.identity) }
+        if !directory.hasLog, directory.hasCheckpoint { throw NodeFault.logMissing(path: directory.log) }
+        try identity.map(checkIsOwn)
+        return identity
     }
 
     private func checkIsOwn(_ identity: NodeIdentity) throws {

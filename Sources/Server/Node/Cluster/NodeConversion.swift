@@ -66,6 +66,7 @@ struct NodeConversion: Sendable {
         let start = try ConversionStart(
             checkpoints: directory.checkpoints, clusterID: identity.clusterID, founding: identity.founding, storage)
         try NodeCore.check(recovered, against: start.index, logger)
+        try start.state.control.activateKey(in: sealer)
         if try !Conversion.hasEntry(in: log, after: start.index) {
             await waitForRoom()
             if let notice = try Conversion.earlyNotice(for: start.state, before: log) { logger.warning("\(notice)") }

@@ -25,7 +25,7 @@ final class Upgrade: NodePart {
     /// A sentence for each rule that will decide differently after the finish; nil if there is none.
     var changes: [String]? {
         let registry = coordinator.known(\.registry)
-        guard registry.version < .latest else { return nil }
+        guard coordinator.isFounded, registry.version < .latest else { return nil }
         let sentences = knownChanges.withLock { known in
             if let known, known.rules == registry.activeRules { return known.sentences }
             let found = registry.changesByRuleConversion

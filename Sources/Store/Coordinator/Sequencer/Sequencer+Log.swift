@@ -95,7 +95,7 @@ extension Sequencer {
     func publish() throws {
         // The oldest undo record has the control state from before all pending entries.
         let control = speculations.lazy.compactMap(\.undo).first?.control ?? state.control
-        try control.rotation?.activate(in: sealer)
+        try control.activateKey(in: sealer)
         published.withLock { $0 = control }
         database.follow(control.timeline, at: lastApplied)
         if control.clusterVersion.rawValue != version.load(ordering: .relaxed) {

@@ -1,5 +1,6 @@
 public import Basics
 public import Detection
+import Security
 
 /// Founds a cluster, or finishes its upgrade: from the next entry on, all nodes use this version. Every member must
 /// know it.
@@ -17,6 +18,8 @@ public struct VersionChange: Change {
     private let timeline: TimelineID?
     /// Only the stored entry of an upgrade to version 0.4 has these limits.
     private let remembered: RememberedProfiles?
+    /// The leader's, from version 0.6 on: see `ControlState.indexKey`. A conversion has none.
+    private var indexKey: KeyID?
 
     /// - Parameter timeline: must be random outside of tests.
     public init(to version: ClusterVersion, timeline: TimelineID = TimelineID(rawValue: 1)) {
@@ -33,6 +36,11 @@ public struct VersionChange: Change {
 
     public func resealed(by resealer: Resealer) -> Self { self }
 
+    public mutating func prepare(for state: ControlState, by leader: LeaderView) -> ChangeEffect? {
+        if version >= .v0_6 { indexKey = leader.sealer.ring.indexKeyID }
+        return nil
+    }
+
     /// Raises the cluster's version, and starts the parts of the state that the new version has.
     public func apply(to state: inout ControlState, _ entry: ChangeEntry) -> ChangeEffect {
         let before = state.clusterVersion
@@ -41,6 +49,7 @@ public struct VersionChange: Change {
             state.timeline = Timeline(id: timeline, isUpgraded: before != .initial)
         }
         if !before.hasTimeline { state.remembered = remembered }
+        if let indexKey { state.indexKey = indexKey }
         if isConversion { state.forgetUncountedHits() }
         if before < .v0_6, version >= .v0_6 { state.approvals.convertRules() }
         state.clusterVersion = version
@@ -61,6 +70,7 @@ public struct VersionChange: Change {
         version.encode(into: &writer)
         if let timeline { writer.put(timeline, remembered) }
         if version >= .v0_5 { isConversion.encode(into: &writer) }
+        if version >= .v0_6 { writer.put(indexKey) }
     }
 
     public init(from reader: inout ByteReader) throws(MalformedBytes) {
@@ -68,5 +78,6 @@ public struct VersionChange: Change {
         timeline = version.hasTimeline ? try TimelineID(from: &reader) : nil
         remembered = version.hasTimeline ? try RememberedProfiles?(from: &reader) : nil
         if version >= .v0_5 { isConversion = try reader.next() }
+        if version >= .v0_6 { indexKey = try reader.next() }
     }
 }

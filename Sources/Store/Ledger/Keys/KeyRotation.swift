@@ -67,11 +67,17 @@ extension ControlState {
         return [rotation.key] + found.sorted { $0.rawValue < $1.rawValue }
     }
 
+    /// Makes the sealer seal with the cluster's key. Throws if it has the keys of another cluster, or lacks that one.
+    public func activateKey(in sealer: Sealer) throws(SecurityError) {
+        if let rotation { return try rotation.activate(in: sealer) }
+        let found = sealer.ring.indexKeyID
+        if let indexKey, found != indexKey { throw .wrongIndexKey(found: found, expected: indexKey) }
+    }
+
     /// Throws if the sealer can't open all that the tables hold at this entry.
     public func checkKeys(of sealer: Sealer) throws(SecurityError) {
-        guard let rotation else { return }
-        try rotation.activate(in: sealer)
-        if rotation.next != nil { _ = try Resealer(sealer, to: rotation.key, from: rotation.earlierKeys) }
+        try activateKey(in: sealer)
+        if let rotation, rotation.next != nil { _ = try Resealer(sealer, to: rotation.key, from: rotation.earlierKeys) }
     }
 
     /// The keys of all sealed values in the state.

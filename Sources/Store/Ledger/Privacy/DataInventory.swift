@@ -134,7 +134,8 @@ public enum DataInventory {
         ].map(Store.table)
         + [
             "activity", "analystsMayBlock", "audit", "backups", "bookmarks", "budgets", "clusterVersion", "deliveries",
-            "droppedAnswers", "importUndo", "isPaused", "purges", "remembered", "reports", "revocations", "rotation",
+            "droppedAnswers", "importUndo", "indexKey", "isPaused", "purges", "remembered", "reports", "revocations",
+            "rotation",
             "rowUpgrade", "ruleHits", "shards", "streams", "timeline", "tokenUses", "training", "transactionCount",
             "watches",
         ].map(Store.state)

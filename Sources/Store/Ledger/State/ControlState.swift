@@ -1,5 +1,6 @@
 public import Basics
 import Detection
+import Security
 
 /// The small parts of the replicated state: settings, counts and positions.
 ///
@@ -45,6 +46,9 @@ public struct ControlState: Sendable, Equatable {
     public internal(set) var analystsMayBlock = false
     /// The end of the audit log.
     public internal(set) var audit = AuditChain()
+    /// The part of the key file that never changes. A node with another file would make entries that no other can open. Nil
+    /// before version 0.6.
+    var indexKey: KeyID?
     /// Nil while the cluster has its first key.
     public internal(set) var rotation: KeyRotation?
     public internal(set) var privacy = PrivacyState()
@@ -95,7 +99,7 @@ public struct ControlState: Sendable, Equatable {
             Part(
                 since: .v0_6, encode: { $0.registry.encodeRateHistory(into: &$1) },
                 decode: { try $0.registry.decodeRateHistory(from: &$1) }),
-            Part(\.tokenUses, since: .v0_6),
+            Part(\.tokenUses, since: .v0_6), Part(\.indexKey, since: .v0_6),
         ]
     }
 

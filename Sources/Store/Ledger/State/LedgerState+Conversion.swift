@@ -1,6 +1,7 @@
 package import Basics
 package import Detection
 import Raft
+package import Security
 
 /// What the module `Conversion` needs of the state.
 ///
@@ -14,13 +15,16 @@ extension LedgerState {
     }
 
     /// The last entry that the state has applied must be a `VersionChange.conversion`.
-    package mutating func finishConversion(profiles: Profiles, budgets: AlertBudgets) {
+    ///
+    /// - Parameter sealer: has opened the stored payments.
+    package mutating func finishConversion(profiles: Profiles, budgets: AlertBudgets, sealer: Sealer) {
         precondition(isBeingConverted && control.isCurrent, "a conversion ends with its entry")
         isBeingConverted = false
         self.profiles = profiles
         records.clock = timeMicroseconds
         records.insertTombstones(ofEarlierErasuresIn: control.privacy)
         control.budgets = budgets
+        control.indexKey = sealer.ring.indexKeyID
         // A restore from an earlier full backup would convert again, without the payments that were deleted since.
         control.backups.apply(.wanted(index: applied.rawValue), timeMicroseconds: timeMicroseconds)
         adoptCounters()

@@ -383,7 +383,9 @@ extension ApplyBatch {
             ])
         guard result.rowCount == 1 else {
             throw PostgresError(
-                .unexpectedResult, "the database is not at entry \(position.index): someone else wrote to it")
+                .unexpectedResult,
+                "the database is not at entry \(position.index): someone else wrote to it, or restored it. When that has "
+                    + "ended, start the node again")
         }
         return AppliedPosition(
             index: last.index, lastEntryMicroseconds: lastTime, transactions: Int(try result.int8(0, 0)),
