@@ -76,17 +76,20 @@ package enum CardData {
         var recent = RecentLetters()
         var digitsOfGroup = 0
         var digitsOfNumber = 0
+        // The escapes that `PlainDigits` reads as spaces have letters.
+        var hasEscapes = false
         for byte in text {
             guard byte.isDigit || PlainDigits.mayBeginDigit(byte) else {
                 recent.append(byte)
                 if byte < 0x80 { digitsOfGroup = 0 }
-                if byte.endsEveryNumber { digitsOfNumber = 0 }
+                if byte == UInt8(ascii: "\\") || byte == UInt8(ascii: "%") { hasEscapes = true }
+                if byte == UInt8(ascii: ":") || byte.isAlphanumeric && !hasEscapes { digitsOfNumber = 0 }
                 continue
             }
             digitsOfGroup += 1
             digitsOfNumber += 1
             if digitsOfNumber == cardLengths.lowerBound { return true }
-            if digitsOfGroup >= securityCodeLengths.lowerBound, recent.mayEndName { return true }
+            if digitsOfGroup == securityCodeLengths.lowerBound, recent.mayEndName { return true }
         }
         return false
     }
@@ -99,27 +102,34 @@ package enum CardData {
         return recent.mayEndName
     }
 
-    /// The last three letters of a text, which rule out most names without an allocation.
+    /// The last eight letters of a text, which rule out nearly all names without an allocation.
     private struct RecentLetters {
-        private static let mask: UInt32 = 0xFF_FFFF
+        private typealias Ending = (letters: UInt64, mask: UInt64)
+
         private static let lowercaseBit: UInt8 = 0x20
-        /// A name of two letters has any letter before it.
-        private static let shortMask: UInt32 = 0xFFFF
-        private static let endings: [(letters: UInt32, mask: UInt32)] = {
-            let names = securityCodeNames.flatMap { name in nameEndings.map { name + $0 } }
-            let endings = Set(names.map { String($0.filter(\.isLetter).suffix(3)) })
-            return endings.map { ending in
-                (ending.utf8.reduce(0) { $0 << UInt8.bitWidth | UInt32($1) }, ending.count < 3 ? shortMask : mask)
+        /// These bits tell the letters apart.
+        private static let alphabetMask: UInt64 = 0x1F
+        /// The ends of all names of a security code, by their last letter.
+        private static let endings: [[Ending]] = {
+            var endings = [[Ending]](repeating: [], count: Int(alphabetMask) + 1)
+            for name in securityCodeNames.flatMap({ name in nameEndings.map { name + $0 } }) {
+                var recent = RecentLetters()
+                for byte in name.utf8 { recent.append(byte) }
+                let unusedBits = recent.letters.leadingZeroBitCount / UInt8.bitWidth * UInt8.bitWidth
+                endings[Int(recent.letters & alphabetMask)].append((recent.letters, .max >> unusedBits))
             }
+            return endings
         }()
 
-        private var letters: UInt32 = 0
+        private var letters: UInt64 = 0
 
-        var mayEndName: Bool { Self.endings.contains { letters & $0.mask == $0.letters } }
+        var mayEndName: Bool {
+            Self.endings[Int(letters & Self.alphabetMask)].contains { letters & $0.mask == $0.letters }
+        }
 
         mutating func append(_ byte: UInt8) {
             guard byte.isAlphanumeric, !byte.isDigit else { return }
-            letters = (letters << UInt8.bitWidth | UInt32(byte | Self.lowercaseBit)) & Self.mask
+            letters = letters << UInt8.bitWidth | UInt64(byte | Self.lowercaseBit)
         }
     }
 
@@ -341,10 +351,6 @@ extension UInt8 {
     fileprivate var isAlphanumeric: Bool { isDigit || isCapital || UInt8(ascii: "a")...UInt8(ascii: "z") ~= self }
     fileprivate var isHexadecimal: Bool { Character(Unicode.Scalar(self)).isHexDigit }
     fileprivate var separatesGroups: Bool { " -./_+\t\r\n".utf8.contains(self) }
-    /// No spelling of a card number has this byte. The letters are those of the escapes that `PlainDigits` reads.
-    fileprivate var endsEveryNumber: Bool {
-        self == UInt8(ascii: ":") || self == UInt8(ascii: ",") || isAlphanumeric && !"aADnrtu".utf8.contains(self)
-    }
 }
 
 extension [UInt8] {
