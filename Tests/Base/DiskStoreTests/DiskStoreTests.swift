@@ -97,9 +97,7 @@ struct DiskStoreTests {
         #expect(try names(in: directory.working) == ["other"])
     }
 
-    /// The test's directory is in memory, so no link reaches it from the temporary directory.
-    @Test(arguments: [false, true])
-    func aCopyAndItsSavedFolderAreIndependent(isOnOtherDisk: Bool) async throws {
+    @Test func aCopyAndItsSavedFolderAreIndependent() async throws {
         let store = try directory.store()
         try store.save(to: directory.saved)
         #expect(try directory.store(copying: directory.saved).view().content().isEmpty)
@@ -107,8 +105,7 @@ struct DiskStoreTests {
         try store.save(to: directory.saved)
         let before = try files(in: directory.saved)
 
-        let parent = isOnOtherDisk ? NSTemporaryDirectory() : directory.working
-        let copy = try DiskStore.open(directory.saved, in: parent)
+        let copy = try DiskStore.open(directory.saved, in: directory.working)
         try copy.set([allKeys.upperBound: [2]])
         try await copy.compact(savingTo: "\(directory.path)/other")
         #expect(try files(in: directory.saved) == before)

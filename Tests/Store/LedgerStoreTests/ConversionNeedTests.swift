@@ -51,6 +51,6 @@ import Testing
         let payments = TransactionID(rawValue: 1)...TransactionID(rawValue: 9)
         make(PrivacyChange.expire(Expiry(policy: policy, heldUsers: [], scope: .partition(payments))), in: &state)
         let added = Conversion.notices(for: state).filter { !aboutRules.contains($0) }
-        #expect(added.map { $0.contains("through release 0.5.0") } == [true])
+        #expect(added.map { $0.contains("through release 0.5.0") } == [version < .v0_5])
     }
 }

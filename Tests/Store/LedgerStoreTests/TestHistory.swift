@@ -29,7 +29,7 @@ final class TestHistory {
         blindIndex = BlindIndex(key: testKey)
         state = LedgerState(configuration: configuration, version: .initial)
         let upgrade = VersionChange(to: version, timeline: TimelineID(rawValue: timeline))
-        append(state.propose(upgrade, author: "ada", nowMicroseconds: 0).command)
+        append(state.propose(upgrade, author: "ada", nowMicroseconds: 0, sealer: sealer).command)
         _ = change(.setAlertLimit(.perThousand(200)))
     }
 
