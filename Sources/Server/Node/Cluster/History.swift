@@ -38,6 +38,9 @@ final class History: Sendable {
         }
     }
 
+    /// Waits until all recorded events are written. A restart would lose the others.
+    func flush() { queue.sync {} }
+
     /// Newest first.
     func newest(_ limit: Int) throws(BackendError) -> ClusterHistory {
         do {

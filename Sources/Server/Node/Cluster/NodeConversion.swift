@@ -102,6 +102,7 @@ struct NodeConversion: Sendable {
         for notice in notices { logger.warning("\(notice)") }
         let summary = (["converted to \(ClusterVersion.latest)"] + notices).joined(separator: "; ")
         history.record(.upgrade, term: replica.overview.status.term, index: index, summary)
+        history.flush()
         logger.notice("the conversion is finished, and this node restarts", metadata: ["index": "\(index)"])
         end.restart()
     }
