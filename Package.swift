@@ -2,9 +2,6 @@
 import Foundation
 import PackageDescription
 
-/// Debian and Ubuntu have libbacktrace in GCC's libraries, which every Swift toolchain needs. Others may lack it.
-let hasLibbacktrace = FileManager.default.fileExists(atPath: "/etc/debian_version")
-
 let strict: [SwiftSetting] = [
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("InternalImportsByDefault"),
@@ -157,14 +154,16 @@ let package = Package(
         .target(name: "CMaxMind", path: "Sources/C/CMaxMind", linkerSettings: [.linkedLibrary("maxminddb")]),
         .target(name: "CAvro", path: "Sources/C/CAvro", linkerSettings: [.linkedLibrary("avro")]),
         .library("CXXHash", apt: ["libxxhash-dev"]),
-        .shim("CChecksum"),
+        .library("CChecksum", apt: ["libisal-dev"]),
+        .library("CCurl", apt: ["libcurl4-openssl-dev"]),
+        .library("CICU", apt: ["libicu-dev"]),
+        .library("CSystemd", apt: ["libsystemd-dev"]),
         .shim("CMappedFile"),
         .shim("CMemoryKeeper"),
         .shim("CScoring"),
         .target(
             name: "CCrashReport", dependencies: ["CMappedFile"], path: "Sources/C/CCrashReport",
-            cSettings: hasLibbacktrace ? [.define("HAS_LIBBACKTRACE")] : [],
-            linkerSettings: hasLibbacktrace ? [.linkedLibrary("backtrace")] : []),
+            linkerSettings: [.linkedLibrary("backtrace")]),
         .shim("COpenSSLShims", ["COpenSSL"]),
         .shim("CRdkafkaShims", ["CRdkafka"]),
         // The files inside the program: openapi.yaml, the console, the scripts of cluster/, the default model, VERSION.
@@ -172,7 +171,7 @@ let package = Package(
 
         // From the bottom of the house to the top: a module imports only modules above its own line. It names those directly
         // below it, and the loop at the end of this file adds what they depend on.
-        .module("Base/Basics", optimised: .always),
+        .module("Base/Basics", ["CICU"], optimised: .always),
         // What clients send and get.
         .module("Base/API", ["Basics"], exclude: ["openapi.yaml"], optimised: .never),
         .module("Files/Tables", ["Basics", "CArchive", "CCompression", "CExpat", "CZlib"], optimised: .always),
@@ -214,13 +213,13 @@ let package = Package(
         // One type for each feature, between the routes and the coordinator.
         .module("Server/Services", ["KafkaIngest", "CPublicSuffix", deque, logging]),
         // Webhooks, load, operators' commands and the fault suite use it.
-        .module("Base/HTTPSClient", ["Basics", nioCore, nioHTTP, nioPosix, nioSSL]),
+        .module("Base/HTTPSClient", ["Basics", "EventLoop", "CCurl", "COpenSSL", nioCore, nioHTTP, nioPosix, nioSSL]),
         // Reads what unsupported versions have stored.
         .module("Store/Conversion", ["LedgerStore", "Replica"], optimised: .never),
-        .module("Store/Backup", ["Conversion", "HTTPSClient", logging, nioCore, nioHTTP, nioSSL], optimised: .never),
+        .module("Store/Backup", ["Conversion", "HTTPSClient", "CExpat", logging, nioCore, nioHTTP], optimised: .never),
         .module(
             "Server/Deliveries",
-            ["API", "Ledger", "HTTPSClient", deque, logging, metrics, nioCore, nioHTTP, nioPosix, nioSSL]),
+            ["API", "Ledger", "HTTPSClient", deque, logging, metrics, nioCore, nioHTTP, nioPosix]),
         .module(
             "Server/Gateway",
             [
@@ -231,7 +230,7 @@ let package = Package(
         .module(
             "Server/Node",
             [
-                "Gateway", "StateTransfer", "CCrashReport", "Backup", "CMemoryKeeper", "CMaxMind", logging, metrics,
+                "Gateway", "StateTransfer", "CCrashReport", "Backup", "CMemoryKeeper", "CMaxMind", "CSystemd", logging, metrics,
                 signals, yams, lifecycle, nioCore, nioSSL,
             ], optimised: .never),
         // The commands are several modules, so that a build can compile some beside the node and beside each other.

@@ -9,7 +9,7 @@ CACHE=${REDOUBT_CACHE:-${XDG_CACHE_HOME:-${HOME:-/nonexistent}/.cache}/redoubt}
 # What a build needs, that of the container image too.
 BUILD_PACKAGES=(libpq-dev libuv1-dev libssl-dev librdkafka-dev libjemalloc-dev zlib1g-dev libopenblas-dev pkg-config
     libarchive-dev libexpat1-dev liblz4-dev libsnappy-dev libzstd-dev libre2-dev libidn2-dev libxxhash-dev
-    libmaxminddb-dev libavro-dev libpsl-dev)
+    libmaxminddb-dev libavro-dev libpsl-dev libcurl4-openssl-dev libicu-dev libisal-dev libsystemd-dev)
 PACKAGES=(postgresql "${BUILD_PACKAGES[@]}" openssl curl ca-certificates tzdata util-linux python3)
 
 install_packages() { ensure_packages "${PACKAGES[@]}"; }
@@ -60,7 +60,8 @@ LIBRARIES=(libuv:libuv:uv.h libpq:libpq:libpq-fe.h OpenSSL:openssl:openssl/ssl.h
     zlib:zlib:zlib.h jemalloc:jemalloc:jemalloc/jemalloc.h OpenBLAS:openblas:cblas.h libarchive:libarchive:archive.h
     Expat:expat:expat.h LZ4:liblz4:lz4.h Snappy:snappy:snappy-c.h zstd:libzstd:zstd.h RE2:re2:re2/re2.h
     libidn2:libidn2:idn2.h xxHash:libxxhash:xxhash.h libmaxminddb:libmaxminddb:maxminddb.h
-    libavro:avro-c:avro.h libpsl:libpsl:libpsl.h)
+    libavro:avro-c:avro.h libpsl:libpsl:libpsl.h libcurl:libcurl:curl/curl.h ICU:icu-i18n:unicode/ucsdet.h
+    ISA-L:libisal:isa-l/crc.h libsystemd:libsystemd:systemd/sd-daemon.h)
 
 # Names all missing libraries at once. The build would fail at the first, which may be in its last minute.
 check_libraries() {

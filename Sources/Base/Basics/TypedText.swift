@@ -1,8 +1,8 @@
 /// Small files that people write: configurations, rules, lists.
 package enum TypedText {
-    /// The text in any encoding of `TextEncoding`, as UTF-8 with "\n" for every line end.
+    /// The text as UTF-8, with "\n" for every line end.
     package static func utf8(of text: [UInt8]) throws(UnreadableText) -> [UInt8] {
-        let text = try TextEncoding.utf8(of: text)
+        let text = try TextDecoder.utf8(of: text)
         let (newline, carriageReturn) = (UInt8(ascii: "\n"), UInt8(ascii: "\r"))
         guard text.contains(carriageReturn) else { return text }
         var plain: [UInt8] = []

@@ -27,7 +27,7 @@ package struct CertificateFile: Sendable {
         // DER begins with the mark of a sequence.
         if bytes.first == 0x30, let certificate = try? NIOSSLCertificate(bytes: bytes, format: .der) {
             certificates = [certificate]
-        } else if !bytes.isEmpty, let text = try? TextEncoding.utf8(of: bytes),
+        } else if !bytes.isEmpty, let text = try? TextDecoder.utf8(of: bytes),
             let found = try? NIOSSLCertificate.fromPEMBytes(text), !found.isEmpty
         {
             certificates = found

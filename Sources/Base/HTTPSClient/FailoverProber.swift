@@ -28,7 +28,6 @@ package final class FailoverProber: @unchecked Sendable {
     private let payments: Payments
     /// References must differ from those of earlier runs.
     private var random = SeededRandom(seed: .random(in: 0...(.max)))
-    private var idle: [HTTPSEndpoint: [RequestLane]] = [:]
     private var openRequests = 0
     private var isRunning = false
 
@@ -53,10 +52,10 @@ package final class FailoverProber: @unchecked Sendable {
         precondition(!isRunning && !endpoints.isEmpty, "one run at a time, at one node or more")
         let health = HTTPSRequest("GET", "/health/live", token: nil)
         for endpoint in endpoints {
-            for _ in 0..<Self.warmConnections {
-                let lane = RequestLane(client: client, endpoints: [endpoint], position: 0)
-                idle[endpoint, default: []].append(lane)
-                _ = try await lane.exchange(health, body: nil, timeout: .seconds(10)).get()
+            try await withThrowingDiscardingTaskGroup { [client] group in
+                for _ in 0..<Self.warmConnections {
+                    group.addTask { _ = try await client.request(health, to: endpoint, timeout: .seconds(10), over: .kept) }
+                }
             }
         }
         isRunning = true
@@ -77,12 +76,10 @@ package final class FailoverProber: @unchecked Sendable {
         return true
     }
 
-    /// Waits for outstanding answers and closes the connections.
+    /// Waits for outstanding answers.
     package func stop() async {
         isRunning = false
         while openRequests > 0 { try? await Task.sleep(for: .milliseconds(5)) }
-        for lane in idle.values.joined() { lane.close() }
-        idle = [:]
     }
 
     private func post(at endpoints: [HTTPSEndpoint]) async {
@@ -123,8 +120,7 @@ package final class FailoverProber: @unchecked Sendable {
 
     /// Returns whether it succeeded.
     private func send(_ request: HTTPSRequest, _ body: ByteBuffer, to endpoint: HTTPSEndpoint) async -> Bool {
-        let lane = idle[endpoint]?.popLast() ?? RequestLane(client: client, endpoints: [endpoint], position: 0)
-        defer { idle[endpoint, default: []].append(lane) }
+        let lane = RequestLane(client: client, endpoints: [endpoint], position: 0)
         posts += 1
         switch await lane.exchange(request, body: body, timeout: .seconds(20)) {
         case .success(let response) where response.isSuccess: return true

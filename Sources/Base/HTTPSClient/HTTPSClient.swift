@@ -1,64 +1,65 @@
 import Basics
+import CCurl
 import Foundation
 package import NIOCore
 import NIOHTTP1
-import NIOPosix
-package import NIOSSL
+import NIOSSL
 import Synchronization
 
-/// An HTTP/1.1 client without a connection pool. All connections are on one event loop.
+/// Sends requests with libcurl, in HTTP/1.1. It sends none twice, and follows no redirect.
 ///
-/// `run` starts a task on the loop. Connections may be opened and used only there.
+/// A client only says whom to trust and which proxy to use. All clients share the thread and the connections of the
+/// `TransferLoop`.
 package final class HTTPSClient: Sendable {
-    let loop: any EventLoop
-    private let executor: LoopTaskExecutor
-    private let configuration: TLSConfiguration
+    /// The connection that a request takes.
+    package struct Connection: Sendable {
+        /// A server that has gone away then costs only the time-out of a connection, and certainly has not got the request.
+        package static let own = Connection(isKept: false)
+        /// One of an earlier request, if that is free.
+        package static let kept = Connection(isKept: true)
+
+        fileprivate let isKept: Bool
+        /// The IP address to connect to, also for a proxy. The host's name is then not looked up.
+        package var address: String?
+        /// With the TLS handshake.
+        package var timeout = TimeAmount.seconds(5)
+    }
+
+    private static let idleSeconds = 60
+
+    private let authorities: Mutex<Authorities>
+    private let trustsSystem: Bool
     private let proxies: ProxyRules
-    private let trust: Mutex<Trust>
 
-    private struct Trust {
-        /// The files of authorities.
-        var files: FileWatch
-        /// Nil for those of the configuration.
-        var authority: CertificateFile?
-        /// By whether they are for tunnels.
-        var contexts: [Bool: NIOSSLContext] = [:]
-    }
-
-    /// Also trusts the authorities in `SSL_CERT_FILE`. That file and those among `additionalTrustRoots` are read again
-    /// for new connections when they have changed.
-    package convenience init(_ configuration: TLSConfiguration, proxies: ProxyRules = .environment) {
-        var configuration = configuration
+    /// Trusts the authorities of the system, of `SSL_CERT_FILE` and of these files.
+    package init(additionalAuthorityPaths: [String] = [], proxies: ProxyRules = .environment) {
         // Hosts set it for all their programs, and OpenSSL also ignores a file that it can't read.
-        if let path = ProcessInfo.processInfo.environment["SSL_CERT_FILE"], access(path, R_OK) == 0 {
-            configuration.additionalTrustRoots.append(.file(path))
-        }
-        var paths: [String] = []
-        for case .file(let path) in configuration.additionalTrustRoots { paths.append(path) }
-        self.init(configuration, trusting: Trust(files: FileWatch(paths)), proxies: proxies)
-    }
-
-    private init(_ configuration: TLSConfiguration, trusting trust: Trust, proxies: ProxyRules) {
-        loop = NIOSingletons.posixEventLoopGroup.next()
-        executor = LoopTaskExecutor(loop)
-        self.configuration = configuration
+        let usual = ProcessInfo.processInfo.environment["SSL_CERT_FILE"].flatMap { access($0, R_OK) == 0 ? [$0] : nil }
+        authorities = Mutex(Authorities(paths: additionalAuthorityPaths + (usual ?? [])))
+        trustsSystem = true
         self.proxies = proxies
-        self.trust = Mutex(trust)
     }
 
-    /// Trusts only the authorities in a file, in PEM or DER form. It is read again for new
-    /// connections when it has changed.
-    package convenience init(authorityPath: String, proxies: ProxyRules = .environment) throws(HTTPSError) {
-        var trust = Trust(files: FileWatch([authorityPath]))
-        trust.authority = try Self.authorities(in: authorityPath)
-        self.init(.makeClientConfiguration(), trusting: trust, proxies: proxies)
+    /// Trusts only the authorities in a file, in PEM or DER form.
+    package init(authorityPath: String, proxies: ProxyRules = .environment) throws(HTTPSError) {
+        var own = Authorities(paths: [authorityPath])
+        _ = try own.current()
+        authorities = Mutex(own)
+        trustsSystem = false
+        self.proxies = proxies
     }
 
-    var authority: CertificateFile? { trust.withLock { $0.authority } }
+    /// Those of the client's own files.
+    func certificates() throws -> [NIOSSLCertificate] {
+        try authorities.withLock { try $0.current() }.files.flatMap(\.certificates)
+    }
 
-    /// Runs `work` on the client's event loop.
+    /// The thread of all requests. Tasks that prefer it need no locks among each other.
+    package var loopExecutor: any TaskExecutor { TransferLoop.shared }
+
+    /// Runs `work` on the thread of all requests.
     package func run<Value: Sendable>(_ work: @escaping @Sendable () async throws -> Value) async throws -> Value {
-        let task = Task(executorPreference: executor, operation: work)
+        let task = Task(executorPreference: loopExecutor, operation: work)
         return try await withTaskCancellationHandler {
             try await task.value
         } onCancel: {
@@ -66,234 +67,108 @@ package final class HTTPSClient: Sendable {
         }
     }
 
-    /// Sleeps on the client's loop, without a change of threads.
+    /// Sleeps no longer than it must, for requests that are due at a time.
     package func sleep(until instant: ContinuousClock.Instant) async {
-        guard instant > .now else { return }
-        await withCheckedContinuation { continuation in
-            _ = loop.scheduleTask(in: TimeAmount(instant - .now)) { continuation.resume() }
-        }
+        if instant > .now { try? await Task.sleep(until: instant, tolerance: .zero) }
     }
 
-    /// The executor of the client's loop, for task groups.
-    package var loopExecutor: any TaskExecutor { executor }
+    /// Sends a request once. Ends soon after the task is cancelled.
+    ///
+    /// - Parameter needsBody: false if the answer's head is enough. Its body may then be incomplete.
+    package func request(
+        _ request: HTTPSRequest, to endpoint: HTTPSEndpoint, body: ByteBuffer? = nil, timeout: TimeAmount,
+        over connection: Connection = .own, needsBody: Bool = true
+    ) async throws(HTTPSError) -> HTTPSResponse {
+        let transfer = try transfer(request, body, to: endpoint, over: connection, reading: needsBody ? .whole : .head)
+        transfer.set(CURLOPT_TIMEOUT_MS, timeout.milliseconds)
+        return try await transfer.next().get() ?? HTTPSResponse()
+    }
 
-    /// Opens a connection. The first request waits for the handshake, and for the answer of a proxy.
+    /// Sends a request over its own connection and passes the bytes of the answer on as they come, its head included.
     ///
     /// - Parameters:
-    ///   - address: the address to connect to; nil to resolve the host's name.
-    ///   - isBare: for benchmarks; see `BareResponseDecoder`.
-    package func connect(
-        to endpoint: HTTPSEndpoint, at address: SocketAddress? = nil, timeout: TimeAmount = .seconds(3),
-        isBare: Bool = false
-    ) async throws(HTTPSError) -> HTTPSConnection {
-        let connection = HTTPSConnection(endpoint: endpoint, authority: authority, loop: loop, isBare: isBare)
-        // A host name is sent in the handshake and checked. For an IP address, the peer's address is checked.
-        let serverName = endpoint.isNumeric ? nil : endpoint.host
-        let number = address?.ipAddress
-        let proxy = try proxies.server(for: endpoint, at: number)
-        let peer = proxy?.endpoint ?? endpoint
-        do {
-            let tls = endpoint.isEncrypted ? try tlsContext(isTunnel: proxy != nil) : nil
-            let bootstrap = ClientBootstrap(group: loop)
-                .connectTimeout(timeout)
-                .channelOption(.tcpOption(.tcp_nodelay), value: 1)
-                .channelInitializer { channel in
-                    channel.eventLoop.makeCompletedFuture {
-                        let pipeline = channel.pipeline.syncOperations
-                        if let tls, let proxy {
-                            try pipeline.addHandler(ProxyTunnel(through: proxy, to: endpoint, at: number))
-                            try pipeline.addHandler(ProxyTunnel.encryption(tls, to: endpoint))
-                        } else if let tls {
-                            try pipeline.addHandler(NIOSSLClientHandler(context: tls, serverHostname: serverName))
-                        }
-                        if isBare {
-                            try pipeline.addHandler(BareResponseDecoder())
-                        } else {
-                            try pipeline.addHandler(WriteJoiner())
-                            try pipeline.addHTTPClientHandlers()
-                        }
-                        try pipeline.addHandler(connection)
-                    }
-                }
-            let channel = try await withTaskCancellationHandler {
-                if let address, proxy == nil {
-                    try await bootstrap.connect(to: address).get()
-                } else {
-                    try await bootstrap.connect(host: peer.host, port: peer.port).map { connection.settle(on: $0) }
-                        .get()
-                }
-            } onCancel: {
-                connection.cancel()
-            }
-            guard channel.isActive else { throw connection.ending ?? HTTPSError.connection(endpoint, "closed") }
-            return connection
-        } catch let error as HTTPSError {
-            throw error
-        } catch ChannelError.connectTimeout {
-            if proxy == nil { throw .timeout(endpoint) }
-            throw .connection(endpoint, "the proxy \(peer): no answer in time")
-        } catch {
-            let reason = ConnectionFault.reason(error)
-            throw .connection(endpoint, proxy == nil ? reason : "the proxy \(peer): \(reason)")
-        }
+    ///   - silence: how long the server may send nothing.
+    ///   - pass: gets the next piece once it has returned, so that a slow reader slows the server down.
+    package func forward(
+        _ request: HTTPSRequest, body: ByteBuffer, to endpoint: HTTPSEndpoint, silence: TimeAmount,
+        pass: (ByteBuffer) async throws -> Void
+    ) async throws {
+        let transfer = try transfer(request, body, to: endpoint, over: .own, reading: .raw)
+        defer { transfer.cancel() }
+        while let piece = try await transfer.next(within: silence).get() { try await pass(piece.body) }
     }
 
-    /// Created when it is first needed. After a failure the next use tries again, because configured files may be
-    /// missing at first. Files that change and can't be used leave it as it is until they change again.
-    func tlsContext(isTunnel: Bool = false) throws -> NIOSSLContext {
-        try trust.withLock { trust in
-            if trust.files.hasChanged() {
-                if let path = trust.authority?.path, let file = try? CertificateFile(path: path) {
-                    trust.authority = file
-                }
-                for (kind, old) in trust.contexts {
-                    let new = try? makeContext(trust.authority, isTunnel: kind)
-                    trust.contexts[kind] = new ?? old
-                }
-            }
-            let context = try trust.contexts[isTunnel] ?? makeContext(trust.authority, isTunnel: isTunnel)
-            trust.contexts[isTunnel] = context
-            return context
-        }
-    }
-
-    private func makeContext(_ authority: CertificateFile?, isTunnel: Bool) throws -> NIOSSLContext {
-        var configuration = configuration
-        configuration.applicationProtocols = ["http/1.1"]
-        if let authority { configuration.trustRoots = .certificates(authority.certificates) }
-        // `ProxyTunnel.encryption` checks the names.
-        if isTunnel { configuration.certificateVerification = .noHostnameVerification }
-        do {
-            return try NIOSSLContext(configuration: configuration)
-        } catch {
-            // NIOSSL does not say which file it can't use.
-            for case .file(let path) in configuration.additionalTrustRoots { _ = try Self.authorities(in: path) }
-            throw error
-        }
-    }
-
-    private static func authorities(in path: String) throws(HTTPSError) -> CertificateFile {
-        do throws(CertificateFile.Unusable) {
-            return try CertificateFile(path: path)
-        } catch {
-            throw .authority(path, error.reason)
-        }
-    }
-
-    /// Sends one request over its own connection.
-    package func request(
-        _ request: HTTPSRequest, to endpoint: HTTPSEndpoint, body: ByteBuffer? = nil, timeout: TimeAmount
-    ) async throws -> HTTPSResponse {
-        try await run {
-            let connection = try await self.connect(to: endpoint)
-            let exchange = await connection.exchange(request, body: body, timeout: timeout)
-            connection.close()
-            return try exchange.get()
-        }
+    private func transfer(
+        _ request: HTTPSRequest, _ body: ByteBuffer?, to endpoint: HTTPSEndpoint, over connection: Connection,
+        reading: Transfer.Reading
+    ) throws(HTTPSError) -> Transfer {
+        let proxy = try proxies.server(for: endpoint, at: connection.address)
+        let trusted = endpoint.isEncrypted ? try authorities.withLock { own throws(HTTPSError) in try own.current() } : nil
+        let host = connection.address ?? endpoint.host
+        let target = host.contains(":") ? "[\(host)]:\(endpoint.port)" : "\(host):\(endpoint.port)"
+        let fault = ConnectionFault(
+            authority: trustsSystem ? nil : trusted?.files.first, proxy: proxy?.endpoint, target: target)
+        let transfer = Transfer(to: endpoint, reading: reading, fault: fault)
+        try transfer.set(request, body)
+        if let pem = trusted?.pem, !pem.isEmpty { transfer.trust(pem, andSystem: trustsSystem) }
+        transfer.use(proxy)
+        if connection.address != nil { transfer.set(CURLOPT_CONNECT_TO, lines: ["::\(target)"]) }
+        transfer.set(CURLOPT_CONNECTTIMEOUT_MS, connection.timeout.milliseconds)
+        for option in [CURLOPT_FRESH_CONNECT, CURLOPT_FORBID_REUSE] { transfer.set(option, connection.isKept ? 0 : 1) }
+        transfer.set(CURLOPT_MAXAGE_CONN, Self.idleSeconds)
+        transfer.set(CURLOPT_SSLVERSION, CURL_SSLVERSION_TLSv1_2)
+        transfer.set(CURLOPT_NOSIGNAL, 1)
+        // A node in a container may get another address at each start.
+        transfer.set(CURLOPT_DNS_CACHE_TIMEOUT, 0)
+        // Otherwise all transfers would wait for the look-up of one that has ended.
+        transfer.set(CURLOPT_QUICK_EXIT, 1)
+        return transfer
     }
 }
 
-/// Joins the head of a request and a small body, so that they take one TLS record.
-private final class WriteJoiner: ChannelOutboundHandler {
-    typealias OutboundIn = ByteBuffer
-    typealias OutboundOut = ByteBuffer
-
-    private var held: ByteBuffer?
-
-    func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
-        let bytes = unwrapOutboundIn(data)
-        if promise == nil, bytes.readableBytes <= 4_096 {
-            held.setOrWriteImmutableBuffer(bytes)
-        } else {
-            release(context)
-            context.write(data, promise: promise)
+extension Transfer {
+    fileprivate func set(_ request: HTTPSRequest, _ body: ByteBuffer?) throws(HTTPSError) {
+        var lines = request.fields.map { $1.isEmpty ? "\($0);" : "\($0): \($1)" }
+        // libcurl passes line ends on, and a path without its slash could name another host.
+        guard request.path.hasPrefix("/"), !lines.contains(where: { $0.utf8.contains { $0 < 0x20 && $0 != 0x09 } }) else {
+            throw .unreachable(endpoint, "the request has an invalid path, or a control character in a header")
         }
+        // A name without a value keeps libcurl from adding its own.
+        lines += ["accept", "content-type", "expect"].filter { !request.fields.contains(name: $0) }.map { $0 + ":" }
+        set(CURLOPT_HTTPHEADER, lines: lines)
+        set(CURLOPT_URL, endpoint.description + request.path)
+        set(CURLOPT_PATH_AS_IS, 1)
+        set(CURLOPT_HTTP_VERSION, CURL_HTTP_VERSION_1_1)
+        set(CURLOPT_CUSTOMREQUEST, request.method)
+        if request.method == "HEAD" { return set(CURLOPT_NOBODY, 1) }
+        guard let body, body.readableBytes > 0 else { return request.method == "GET" ? () : set(CURLOPT_COPYPOSTFIELDS, "") }
+        set(CURLOPT_POSTFIELDSIZE, body.readableBytes)
+        body.withUnsafeReadableBytes { redoubt_curl_set_pointer(handle, CURLOPT_COPYPOSTFIELDS, $0.baseAddress) }
     }
 
-    func flush(context: ChannelHandlerContext) {
-        release(context)
-        context.flush()
-    }
-
-    private func release(_ context: ChannelHandlerContext) {
-        if let bytes = held.take() { context.write(wrapOutboundOut(bytes), promise: nil) }
-    }
-}
-
-/// Runs tasks on an event loop, so that a task that uses the loop's connections never changes threads.
-package final class LoopTaskExecutor: TaskExecutor {
-    private let loop: any EventLoop
-
-    package init(_ loop: any EventLoop) {
-        self.loop = loop
-    }
-
-    package func enqueue(_ job: consuming ExecutorJob) {
-        let unowned = UnownedJob(job)
-        loop.execute { unowned.runSynchronously(on: self.asUnownedTaskExecutor()) }
-    }
-}
-
-/// A server's address.
-package struct HTTPSEndpoint: Sendable, Hashable, CustomStringConvertible {
-    package let host: String
-    package let port: Int
-    /// False for plain HTTP.
-    package let isEncrypted: Bool
-
-    package init(host: String, port: Int, isEncrypted: Bool = true) {
-        self.host = host
-        self.port = port
-        self.isEncrypted = isEncrypted
-    }
-
-    /// Parses `https://host`, `https://host:port` or `https://[v6]:port`, with or without a slash at the end.
-    package init?(_ text: String, allowsPlainHTTP: Bool = false) {
-        guard let parts = URLComponents(string: text), let scheme = parts.scheme?.lowercased(),
-            scheme == "https" || scheme == "http" && allowsPlainHTTP,
-            ["", "/"].contains(parts.path), parts.user == nil, parts.query == nil, parts.fragment == nil,
-            let host = parts.host?.trimmingCharacters(in: ["[", "]"]), !host.isEmpty
-        else { return nil }
-        let port = parts.port ?? (scheme == "https" ? 443 : 80)
-        guard (1...65_535).contains(port) else { return nil }
-        self.init(host: host, port: port, isEncrypted: scheme == "https")
-    }
-
-    /// The value of the Host header.
-    package var authority: String {
-        let name = host.utf8.contains(UInt8(ascii: ":")) ? "[\(host)]" : host
-        return port == (isEncrypted ? 443 : 80) ? name : "\(name):\(port)"
-    }
-
-    package var description: String { "\(isEncrypted ? "https" : "http")://\(authority)" }
-
-    /// True if the host is an IP address.
-    var isNumeric: Bool { (try? SocketAddress(ipAddress: host, port: port)) != nil }
-}
-
-/// Why a request got no usable answer.
-package enum HTTPSError: Error, Sendable, CustomStringConvertible {
-    /// The connection failed, or broke before the answer was complete.
-    case connection(HTTPSEndpoint, String)
-    /// The TLS handshake failed, so no request was sent. If `isLasting`, it would fail again.
-    case handshake(HTTPSEndpoint, String, isLasting: Bool)
-    /// The answer did not arrive in time.
-    case timeout(HTTPSEndpoint)
-    /// The answer is not valid HTTP/1.1 or exceeds this client's limits.
-    case malformed(HTTPSEndpoint, String)
-    /// The authority file is missing or invalid.
-    case authority(String, String)
-    /// The server answered with an error status. The text is the detail of the problem document, if there is one.
-    case refused(HTTPSEndpoint, status: Int, String)
-
-    package var description: String {
-        switch self {
-        case .connection(let endpoint, let reason): "\(endpoint): no connection (\(reason))"
-        case .handshake(let endpoint, let reason, _): "\(endpoint): \(reason)"
-        case .timeout(let endpoint): "\(endpoint): no answer in time"
-        case .malformed(let endpoint, let reason): "\(endpoint): not a valid answer (\(reason))"
-        case .authority(let path, let reason): "The certificate authority \(path) cannot be used: \(reason)"
-        case .refused(let endpoint, let status, let text): "\(endpoint): \(status) \(text)"
+    /// The system's authorities are in libcurl's folder. Its file has them too, and gives way to these.
+    fileprivate func trust(_ pem: [UInt8], andSystem: Bool) {
+        pem.withUnsafeBytes { bytes in
+            var blob = curl_blob(
+                data: UnsafeMutableRawPointer(mutating: bytes.baseAddress), len: bytes.count, flags: UInt32(CURL_BLOB_COPY))
+            redoubt_curl_set_pointer(handle, CURLOPT_CAINFO_BLOB, &blob)
         }
+        redoubt_curl_set_pointer(handle, CURLOPT_CAINFO, nil)
+        if !andSystem { redoubt_curl_set_pointer(handle, CURLOPT_CAPATH, nil) }
     }
+
+    /// The empty texts keep libcurl from reading the environment itself.
+    fileprivate func use(_ proxy: ProxyRules.Server?) {
+        set(CURLOPT_PROXY, proxy.map { "\($0.endpoint)" } ?? "")
+        set(CURLOPT_NOPROXY, "")
+        guard let proxy else { return }
+        set(CURLOPT_PROXYPORT, proxy.endpoint.port)
+        set(CURLOPT_SUPPRESS_CONNECT_HEADERS, 1)
+        set(CURLOPT_PROXYHEADER, lines: proxy.authorization.map { ["Proxy-Authorization: \($0)"] } ?? [])
+    }
+}
+
+extension TimeAmount {
+    /// At least one, because zero means no limit to libcurl.
+    fileprivate var milliseconds: Int { max(1, Int(nanoseconds / 1_000_000)) }
 }

@@ -2,59 +2,31 @@ import Foundation
 package import NIOCore
 package import NIOHTTP1
 
-/// The head of a request, encoded once and sent many times.
+/// The head of a request.
 package struct HTTPSRequest: Sendable {
-    private let method: HTTPMethod
-    private let path: String
-    private let headers: HTTPHeaders
+    let method: String
+    let path: String
+    let fields: HTTPHeaders
 
     /// `wait` asks for the decision instead of a receipt.
     package init(
         _ method: String, _ path: String, token: String?, contentType: String? = nil, wait: Bool = false,
         fields: [String: String] = [:]
     ) {
-        self.method = HTTPMethod(rawValue: method)
+        self.method = method
         self.path = path
         var headers = HTTPHeaders()
         if let token { headers.add(name: "authorization", value: "Bearer \(token)") }
         if let contentType { headers.add(name: "content-type", value: contentType) }
         if wait { headers.add(name: "prefer", value: "wait") }
         for (name, value) in fields { headers.add(name: name, value: value) }
-        self.headers = headers
+        self.fields = headers
     }
 
     /// For a part of a path, or a value of a query.
     package static func escaped(_ text: String) -> String {
         let plain = CharacterSet(charactersIn: "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~")
         return text.addingPercentEncoding(withAllowedCharacters: plain) ?? text
-    }
-
-    func head(for endpoint: HTTPSEndpoint, bodyByteCount: Int) -> HTTPRequestHead {
-        var head = HTTPRequestHead(version: .http1_1, method: method, uri: path, headers: headers)
-        head.headers.add(name: "host", value: endpoint.authority)
-        head.headers.add(name: "content-length", value: String(bodyByteCount))
-        return head
-    }
-
-    /// The whole request. Nothing in it is checked.
-    func encoded(for endpoint: HTTPSEndpoint, body: ByteBuffer?) -> ByteBuffer {
-        let body = body ?? ByteBuffer()
-        var buffer = ByteBufferAllocator().buffer(capacity: 768 + body.readableBytes)
-        func write(_ separator: StaticString, _ text: String) {
-            buffer.writeStaticString(separator)
-            buffer.writeString(text)
-        }
-        write("", method.rawValue)
-        write(" ", path)
-        write(" HTTP/1.1\r\nhost: ", endpoint.authority)
-        write("\r\ncontent-length: ", String(body.readableBytes))
-        for (name, value) in headers {
-            write("\r\n", name)
-            write(": ", value)
-        }
-        buffer.writeStaticString("\r\n\r\n")
-        buffer.writeImmutableBuffer(body)
-        return buffer
     }
 }
 

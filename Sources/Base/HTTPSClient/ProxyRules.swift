@@ -67,7 +67,7 @@ package struct ProxyRules: Sendable {
     }
 
     /// 4 or 16 bytes; nil if the text is no IP address.
-    static func addressBytes(of text: String) -> [UInt8]? {
+    private static func addressBytes(of text: String) -> [UInt8]? {
         var bytes = [UInt8](repeating: 0, count: 16)
         if inet_pton(AF_INET, text, &bytes) == 1 { return Array(bytes.prefix(4)) }
         return inet_pton(AF_INET6, text, &bytes) == 1 ? bytes : nil

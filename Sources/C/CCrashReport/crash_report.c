@@ -54,8 +54,7 @@ static void append(char *text, size_t size, const char *more) {
     text[length] = 0;
 }
 
-#ifdef HAS_LIBBACKTRACE
-// Its header is in a folder that only GCC searches.
+// The header of libbacktrace is in a folder that only GCC searches.
 struct backtrace_state;
 typedef void (*on_error)(void *, const char *, int);
 typedef int (*on_line)(void *, uintptr_t, const char *, int, const char *);
@@ -95,9 +94,6 @@ static void look_up(void) {
     backtrace_full(state, 0, add_line, ignore_error, NULL);
     if (crash.places == 0) backtrace_syminfo(state, crash.address, add_symbol, ignore_error, NULL);
 }
-#else
-static void look_up(void) {}
-#endif
 
 // gmtime_r takes a lock.
 static void format_time(char *text, size_t size) {

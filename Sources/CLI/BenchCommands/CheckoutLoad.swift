@@ -10,7 +10,7 @@ import NIOCore
 /// next request of one schedule, and sends it when it is due. If all connections are busy, the wait counts as latency.
 /// A request that has waited too long is counted as unsent, so that no backlog spills into the next phase.
 ///
-/// Confined to the client's event loop.
+/// Confined to the event loop of its `LoadLane`s.
 final class CheckoutLoad: @unchecked Sendable {
     private static let longestWait = Duration.seconds(1)
 
@@ -39,22 +39,17 @@ final class CheckoutLoad: @unchecked Sendable {
     }
 
     func run(connections: Int) async throws -> CheckoutBenchResult {
-        try await cluster.client.run { [self] in
-            let lanes = RequestLanes(cluster, count: connections, isBare: true)
-            if let error = await lanes.open() { throw error }
+        _ = try await LoadLane.onEach(of: connections, to: cluster.endpoints, trustedBy: cluster.client) { lane, opened in
             // Time for every connection to claim its first request.
-            let began = ContinuousClock.now + .milliseconds(100)
-            _ = await lanes.onEach { await self.post(over: $0, began: began) }
-            // Closing a connection earlier would delay the last requests of the others.
-            _ = await lanes.onEach { $0.close() }
-            return CheckoutBenchResult(phases, payments: payments, outcomes: outcomes, firstError: firstError)
+            await self.post(over: lane, began: opened + .milliseconds(100))
         }
+        return CheckoutBenchResult(phases, payments: payments, outcomes: outcomes, firstError: firstError)
     }
 
-    private func post(over lane: RequestLane, began: ContinuousClock.Instant) async {
+    private func post(over lane: LoadLane, began: ContinuousClock.Instant) async {
         while let next = schedule.next() {
             let due = began + next.due
-            await cluster.client.sleep(until: due)
+            await lane.sleep(until: due)
             if let reference = next.reference {
                 let request = BusinessPayment.outcomeRequest(for: reference, token: cluster.token)
                 let fate = await send(request, BusinessPayment.outcome, over: lane, due: due)
@@ -73,13 +68,13 @@ final class CheckoutLoad: @unchecked Sendable {
     }
 
     private func send(
-        _ request: HTTPSRequest, _ body: ByteBuffer, over lane: RequestLane, due: ContinuousClock.Instant
+        _ request: HTTPSRequest, _ body: ByteBuffer, over lane: LoadLane, due: ContinuousClock.Instant
     ) async -> RequestTally.Fate {
         guard .now < due + Self.longestWait else {
             firstError = firstError ?? "No connection was free for a second. See --connections."
             return .unsent
         }
-        switch await lane.exchange(request, body: body, timeout: .seconds(30)) {
+        switch await lane.exchange(request, body: body) {
         case .success(let response) where response.isSuccess: return .taken
         case .success(let response) where response.status == 429:
             return .refused(hasRetryAfter: response.retryAfterSeconds != nil)

@@ -24,6 +24,7 @@ struct IngestLoad: Sendable {
             acknowledged += other.acknowledged
             errors += other.errors
             firstError = firstError ?? other.firstError
+            duration = max(duration, other.duration)
             latencies.merge(other.latencies)
         }
     }
@@ -40,25 +41,19 @@ struct IngestLoad: Sendable {
     func post(
         batchSize: Int?, connections: Int, seconds: Double, isDirect: Bool = false, rate: Double? = nil
     ) async throws -> Phase {
-        try await cluster.client.run {
-            let lanes = RequestLanes(cluster, count: connections, isBare: true)
-            if let error = await lanes.open() { throw error }
-            let began = ContinuousClock.now
-            let phases = await lanes.onEach { lane in
-                await post(
-                    over: lane, batchSize: batchSize, isDirect: isDirect,
-                    period: rate.map { .seconds(Double(connections) / $0) }, until: began + .seconds(seconds))
-            }
-            var total = phases.reduce(into: Phase()) { $0.merge($1) }
-            total.duration = ContinuousClock.now - began
-            return total
+        let results = try await LoadLane.onEach(of: connections, to: cluster.endpoints, trustedBy: cluster.client) { lane, began in
+            var phase = await post(
+                over: lane, batchSize: batchSize, isDirect: isDirect,
+                period: rate.map { .seconds(Double(connections) / $0) }, until: began + .seconds(seconds))
+            phase.duration = .now - began
+            return phase
         }
+        return results.reduce(into: Phase()) { $0.merge($1) }
     }
 
     private func post(
-        over lane: RequestLane, batchSize: Int?, isDirect: Bool, period: Duration?, until end: ContinuousClock.Instant
+        over lane: LoadLane, batchSize: Int?, isDirect: Bool, period: Duration?, until end: ContinuousClock.Instant
     ) async -> Phase {
-        defer { lane.close() }
         func request(_ fields: [String: String] = [:]) -> HTTPSRequest {
             HTTPSRequest(
                 "POST", batchSize == nil ? "/transactions" : "/transactions/batch", token: cluster.token,
@@ -73,7 +68,7 @@ struct IngestLoad: Sendable {
             let sentAt = period == nil ? .now : due
             guard max(sentAt, .now) < end else { return phase }
             if let period {
-                await cluster.client.sleep(until: due)
+                await lane.sleep(until: due)
                 due += period
             }
             body.clear()
@@ -84,7 +79,7 @@ struct IngestLoad: Sendable {
             // Only the log knows keys, so a request with a key never goes through a topic.
             let key = isDirect ? "bench-\(String(UInt64.random(in: 0...(.max)), radix: 36))" : nil
             switch await lane.exchange(
-                key.map { request(["idempotency-key": $0]) } ?? plain, body: body, timeout: .seconds(30))
+                key.map { request(["idempotency-key": $0]) } ?? plain, body: body)
             {
             case .success(let response) where response.isSuccess:
                 phase.acknowledged += batchSize ?? 1

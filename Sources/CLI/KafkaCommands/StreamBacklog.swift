@@ -55,7 +55,6 @@ package struct StreamBacklog: Sendable {
 
     package func close() async {
         await lookUp.close()
-        try? await client.run { [lane] in lane.value.close() }
     }
 
     /// The ledger's offsets by partition. After an error the next call asks the next node.

@@ -1,5 +1,4 @@
 package import HTTPSClient
-public import NIOSSL
 
 /// A receiver of alerts over HTTP.
 public struct WebhookEndpoint: Sendable, Equatable, CustomStringConvertible {
@@ -70,13 +69,13 @@ public struct WebhookOptions: Sendable {
     public var timeout: Duration
     /// Limits the connections to one address.
     public var connectionsPerTarget: Int
-    /// Authorities in addition to the system's.
-    public var additionalTrustRoots: [NIOSSLAdditionalTrustRoots]
+    /// Files with authorities in addition to the system's.
+    public var authorityPaths: [String]
     package var proxies = ProxyRules.environment
 
     public init(
         policy: TargetPolicy = TargetPolicy(), connectTimeout: Duration = .seconds(5), timeout: Duration = .seconds(15),
-        connectionsPerTarget: Int = 8, additionalTrustRoots: [NIOSSLAdditionalTrustRoots] = []
+        connectionsPerTarget: Int = 8, authorityPaths: [String] = []
     ) {
         precondition(connectTimeout > .zero && timeout > .zero, "time-outs are above 0")
         precondition(connectionsPerTarget > 0, "a target has at least one connection")
@@ -84,11 +83,11 @@ public struct WebhookOptions: Sendable {
         self.connectTimeout = connectTimeout
         self.timeout = timeout
         self.connectionsPerTarget = connectionsPerTarget
-        self.additionalTrustRoots = additionalTrustRoots
+        self.authorityPaths = authorityPaths
     }
 
     /// Also trusts the authorities of a PEM file.
-    public mutating func trust(authorityFile path: String) { additionalTrustRoots.append(.file(path)) }
+    public mutating func trust(authorityFile path: String) { authorityPaths.append(path) }
 }
 
 /// Why a webhook is refused.

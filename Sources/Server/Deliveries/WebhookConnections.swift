@@ -1,6 +1,5 @@
 import HTTPSClient
 import NIOCore
-import NIOSSL
 
 /// Limits the requests that are under way to each webhook. All state belongs to the client's event loop.
 final class WebhookConnections: @unchecked Sendable {
@@ -12,7 +11,6 @@ final class WebhookConnections: @unchecked Sendable {
 
     private let options: WebhookOptions
     private let client: HTTPSClient
-    private let kept: KeptConnections
     /// Requests under way.
     private var requests: [Target: Int] = [:]
     /// Requests that wait because their target has reached its limit.
@@ -20,16 +18,7 @@ final class WebhookConnections: @unchecked Sendable {
 
     init(options: WebhookOptions) {
         self.options = options
-        var configuration = TLSConfiguration.makeClientConfiguration()
-        configuration.minimumTLSVersion = .tlsv12
-        configuration.additionalTrustRoots = options.additionalTrustRoots
-        client = HTTPSClient(configuration, proxies: options.proxies)
-        var keeping = KeptConnections.Options()
-        keeping.idleLimit = options.connectionsPerTarget
-        keeping.connectTimeout = TimeAmount(options.connectTimeout)
-        keeping.needsBody = false
-        keeping.closesAfterRefusal = false
-        kept = KeptConnections(client: client, options: keeping)
+        client = HTTPSClient(additionalAuthorityPaths: options.authorityPaths, proxies: options.proxies)
     }
 
     /// Sends a request once. The answer's body may be incomplete. Ends soon after the task is cancelled.
@@ -37,10 +26,12 @@ final class WebhookConnections: @unchecked Sendable {
         try await client.run { [self] in
             try await beginTurn(target)
             defer { endTurn(target) }
-            let address = try SocketAddress(ipAddress: target.address.description, port: target.endpoint.port)
-            return try await kept.send(
-                request, body: ByteBuffer(bytes: body), to: .init(target.endpoint, at: address),
-                timeout: TimeAmount(options.timeout))
+            var connection = HTTPSClient.Connection.kept
+            connection.address = target.address.description
+            connection.timeout = TimeAmount(options.connectTimeout)
+            return try await client.request(
+                request, to: target.endpoint, body: ByteBuffer(bytes: body), timeout: TimeAmount(options.timeout),
+                over: connection, needsBody: false)
         }
     }
 

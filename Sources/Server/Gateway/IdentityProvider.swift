@@ -3,7 +3,6 @@ import Basics
 import HTTPSClient
 package import Logging
 import NIOCore
-import NIOSSL
 package import Security
 import Synchronization
 
@@ -189,6 +188,6 @@ struct ProviderFault: Error, CustomStringConvertible {
 
 extension ProviderSettings {
     fileprivate func client() throws -> HTTPSClient {
-        try authorityPath.map { try HTTPSClient(authorityPath: $0) } ?? HTTPSClient(.makeClientConfiguration())
+        try authorityPath.map { try HTTPSClient(authorityPath: $0) } ?? HTTPSClient()
     }
 }

@@ -3,7 +3,6 @@ import Foundation
 import HTTPSClient
 import Kafka
 import NIOCore
-import NIOSSL
 
 /// Gets tokens for Kafka from an OpenID Connect provider, with the client credentials grant (RFC 6749, section 4.4).
 ///
@@ -36,7 +35,7 @@ struct KafkaTokenEndpoint: Sendable {
         self.form = form
         let authority = try login.optionalString("authority")
         do {
-            client = try authority.map { try HTTPSClient(authorityPath: $0) } ?? HTTPSClient(.makeClientConfiguration())
+            client = try authority.map { try HTTPSClient(authorityPath: $0) } ?? HTTPSClient()
         } catch {
             throw login.error("authority", "\(error)")
         }

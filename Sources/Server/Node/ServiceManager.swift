@@ -1,8 +1,9 @@
+import CSystemd
 import Glibc
 package import Logging
 import Synchronization
 
-/// Tells systemd when the node has started, and what it waits for: datagrams to `NOTIFY_SOCKET`, as in sd_notify(3).
+/// Tells systemd when the node has started, and what it waits for.
 package final class ServiceManager: Sendable {
     private struct State {
         var isListening = false
@@ -11,19 +12,19 @@ package final class ServiceManager: Sendable {
         var hasWarned = false
     }
 
-    private let socketPath: String
+    private let notify: @Sendable (String) -> Int32
     private let logger: Logger
     private let state = Mutex(State())
 
-    /// - Parameter socketPath: a path, or an abstract name after `@`.
-    package init(socketPath: String, logger: Logger) {
-        self.socketPath = socketPath
+    /// - Parameter notify: sends a message, and returns a negative number for an error.
+    package init(logger: Logger, notify: @escaping @Sendable (String) -> Int32) {
+        self.notify = notify
         self.logger = logger
     }
 
     /// Nil if no service manager listens.
     static func ofThisProcess(logger: Logger) -> ServiceManager? {
-        getenv("NOTIFY_SOCKET").map { ServiceManager(socketPath: String(cString: $0), logger: logger) }
+        getenv("NOTIFY_SOCKET") == nil ? nil : ServiceManager(logger: logger) { sd_notify(0, $0) }
     }
 
     /// The node has not started before clients can connect.
@@ -39,33 +40,14 @@ package final class ServiceManager: Sendable {
             let line = status.split(whereSeparator: \.isNewline).joined(separator: " ").prefix(500)
             let message = (hasStarted ? "READY=1\n" : "") + "STATUS=\(line)\n"
             guard message != state.sent else { return }
-            let code = send(message)
-            if code == 0 {
+            let code = notify(message)
+            if code >= 0 {
                 state.sent = message
             } else if !state.hasWarned {
                 state.hasWarned = true
                 logger.warning(
                     "the service manager cannot be told how this node is",
-                    metadata: ["socket": "\(socketPath)", "error": "\(String(cString: strerror(code)))"])
-            }
-        }
-    }
-
-    /// Returns 0, or the number of the error.
-    private func send(_ message: String) -> Int32 {
-        var name = Array(socketPath.utf8)
-        if name.first == UInt8(ascii: "@") { name[0] = 0 }
-        var address = sockaddr_un()
-        address.sun_family = sa_family_t(AF_UNIX)
-        guard name.count < MemoryLayout.size(ofValue: address.sun_path) else { return ENAMETOOLONG }
-        withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: name) }
-        let descriptor = socket(AF_UNIX, Int32(SOCK_DGRAM.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue), 0)
-        guard descriptor >= 0 else { return errno }
-        defer { close(descriptor) }
-        let length = socklen_t(MemoryLayout<sa_family_t>.size + name.count)
-        return withUnsafePointer(to: &address) { pointer in
-            pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { address in
-                sendto(descriptor, message, message.utf8.count, 0, address, length) < 0 ? errno : 0
+                    metadata: ["error": "\(String(cString: strerror(-code)))"])
             }
         }
     }

@@ -61,11 +61,11 @@ struct S3Login: Sendable {
             return try Self.read(source, from: "credential_process") { object[$0] as? String }
         case .webIdentity(let role, let tokenPath, let session):
             let xml = try assume(role, tokenPath: tokenPath, session: session)
-            return try Self.read(source, from: "\(tokenService)") { S3Target.texts(of: $0, in: xml).first }
+            return try Self.read(source, from: "\(tokenService)") { xml?.texts(of: $0).first }
         }
     }
 
-    private func assume(_ role: String, tokenPath: String, session: String) throws -> String {
+    private func assume(_ role: String, tokenPath: String, session: String) throws -> S3Element? {
         guard let token = try FileSystem.contents(of: tokenPath, count: 64 << 10) else {
             throw BackupError("\(tokenPath): there is no such file with a web identity token")
         }
@@ -82,7 +82,7 @@ struct S3Login: Sendable {
         guard response.isSuccess else {
             throw BackupError("\(tokenService) refuses the web identity for \(role): \(response.s3Reason)")
         }
-        return String(buffer: response.body)
+        return response.xml
     }
 
     /// A process and the token service use the same names.

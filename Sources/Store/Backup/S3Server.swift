@@ -2,7 +2,6 @@ import Basics
 import Foundation
 import HTTPSClient
 import NIOCore
-import NIOSSL
 
 /// Sends signed requests to S3, and repeats them while it has trouble. Calls block, and may come from several threads.
 final class S3Server: Sendable {
@@ -25,7 +24,7 @@ final class S3Server: Sendable {
     private let root: String
     private let region: String
     private let options: S3Options
-    private let connections: KeptConnections
+    private let client: HTTPSClient
     private let login: S3Login
     private let state = Monitor(State())
 
@@ -39,16 +38,15 @@ final class S3Server: Sendable {
         let isInPath = own != nil || bucket.contains(".")
         let host = "s3.\(region).amazonaws.com"
         let endpoint = own ?? HTTPSEndpoint(host: isInPath ? host : "\(bucket).\(host)", port: 443)
-        var configuration = TLSConfiguration.makeClientConfiguration()
-        if let path = environment["AWS_CA_BUNDLE"] { configuration.additionalTrustRoots = [.file(path)] }
-        let client = try options.authorityPath.map { try HTTPSClient(authorityPath: $0) } ?? HTTPSClient(configuration)
+        client =
+            try options.authorityPath.map { try HTTPSClient(authorityPath: $0) }
+            ?? HTTPSClient(additionalAuthorityPaths: environment["AWS_CA_BUNDLE"].map { [$0] } ?? [])
         // A token that is meant for another server must not go to AWS.
         let other = own?.host.hasSuffix(".amazonaws.com") == true ? nil : own
         let tokenService = try Self.named(environment["AWS_ENDPOINT_URL_STS"], of: "STS") ?? other
         login = try S3Login(
             options, environment: environment, client: client,
             tokenService: tokenService ?? HTTPSEndpoint(host: "sts.\(region).amazonaws.com", port: 443))
-        connections = KeptConnections(client: client)
         root = isInPath ? "/\(bucket)/" : "/"
         self.endpoint = endpoint
         self.region = region
@@ -72,7 +70,8 @@ final class S3Server: Sendable {
         let deadline = ContinuousClock.now + .seconds(options.patienceSeconds)
         var (attempt, pause) = (1, Duration.milliseconds(200))
         while true {
-            let outcome = Result<HTTPSResponse, any Error> { try exchange(request, buffer) }
+            // After a failure the other kept connections may be dead too, and each would cost a time-out.
+            let outcome = Result<HTTPSResponse, any Error> { try exchange(request, buffer, over: attempt == 1 ? .kept : .own) }
             guard let trouble = Self.trouble(of: outcome) else {
                 let response = try outcome.get()
                 if attempt > 1, state.withLock({ $0.reported.take() }) != nil { options.report?("S3 answers again.") }
@@ -89,17 +88,17 @@ final class S3Server: Sendable {
         }
     }
 
-    private func exchange(_ unsigned: S3Request, _ body: ByteBuffer, mayRenew: Bool = true) throws -> HTTPSResponse {
+    private func exchange(_ unsigned: S3Request, _ body: ByteBuffer, over connection: HTTPSClient.Connection, mayRenew: Bool = true) throws -> HTTPSResponse {
         let credentials = try login.credentials()
         let fields = unsigned.signedFields(credentials, region: region, nowMicroseconds: wallClockMicroseconds())
         let request = HTTPSRequest(unsigned.method, unsigned.target, token: nil, fields: fields)
         let timeout = TimeAmount.milliseconds(Int64(options.timeoutMilliseconds))
-        let response = try blockUntilDone { [connections, endpoint] in
-            try await connections.send(request, body: body, to: .init(endpoint), timeout: timeout)
+        let response = try blockUntilDone { [client, endpoint] in
+            try await client.request(request, to: endpoint, body: body, timeout: timeout, over: connection)
         }
         state.withLock { $0.hasAnswered = true }
         guard mayRenew, Self.staleKeyCodes.contains(response.s3Code), login.expire(credentials) else { return response }
-        return try exchange(unsigned, body, mayRenew: false)
+        return try exchange(unsigned, body, over: connection, mayRenew: false)
     }
 
     /// Nil unless another attempt may end better.
@@ -125,12 +124,15 @@ final class S3Server: Sendable {
 }
 
 extension HTTPSResponse {
+    /// Nil if the body is no whole document.
+    var xml: S3Element? { S3Element(document: Array(buffer: body)) }
+
     /// The code of a refusal, or "".
-    var s3Code: String { isSuccess ? "" : S3Target.texts(of: "Code", in: text).first ?? "" }
+    var s3Code: String { isSuccess ? "" : xml?.texts(of: "Code").first ?? "" }
 
     /// The status with the server's words.
     var s3Reason: String {
-        let words = ["Code", "Message"].flatMap { S3Target.texts(of: $0, in: text) }
+        let words = ["Code", "Message"].flatMap { xml?.texts(of: $0) ?? [] }
         return "\(status) " + (words.isEmpty ? "without an answer of S3" : words.joined(separator: ": "))
     }
 }

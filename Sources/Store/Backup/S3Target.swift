@@ -128,21 +128,20 @@ package struct S3Target: BackupTarget {
         guard lock.isSuccess || [400, 404, 405, 501].contains(lock.status) else {
             throw refusal(lock, to: "read the lock", name)
         }
-        return rules + Self.texts(of: "RetainUntilDate", in: lock.text).map { FileTerm(time: $0) }
+        return rules + (lock.xml?.texts(of: "RetainUntilDate") ?? []).map { FileTerm(time: $0) }
     }
 
     /// One page of the names that begin with `start`, without it.
     private func list(_ start: String, _ query: [String: String]) throws -> (names: [String], next: String?) {
         let query = query.merging(["list-type": "2", "delimiter": "/", "prefix": prefix + start]) { $1 }
         let response = try server.send("GET", "", query: query)
-        let xml = String(buffer: response.body)
-        guard response.isSuccess, xml.contains("</ListBucketResult>") else {
+        guard response.isSuccess, let xml = response.xml, xml.name == "ListBucketResult" else {
             throw refusal(response, to: "list", start)
         }
-        let folders = Self.texts(of: "Prefix", in: xml).filter { $0 != prefix + start }.map { String($0.dropLast()) }
+        let folders = xml.texts(of: "Prefix").filter { $0 != prefix + start }.map { String($0.dropLast()) }
         return (
-            (Self.texts(of: "Key", in: xml) + folders).map { String($0.trimmingPrefix(prefix + start)) },
-            Self.texts(of: "NextContinuationToken", in: xml).first { !$0.isEmpty }
+            (xml.texts(of: "Key") + folders).map { String($0.trimmingPrefix(prefix + start)) },
+            xml.texts(of: "NextContinuationToken").first { !$0.isEmpty }
         )
     }
 
@@ -160,15 +159,14 @@ package struct S3Target: BackupTarget {
         var query = ["versions": "", "prefix": prefix]
         while true {
             let response = try server.send("GET", "", query: query)
-            let xml = String(buffer: response.body)
-            guard response.isSuccess, xml.contains("</ListVersionsResult>") else {
+            guard response.isSuccess, let xml = response.xml, xml.name == "ListVersionsResult" else {
                 throw refusal(response, to: "list versions", "")
             }
             try found.add(page: xml)
-            guard Self.texts(of: "IsTruncated", in: xml) == ["true"] else { return found }
+            guard xml.texts(of: "IsTruncated") == ["true"] else { return found }
             let last = query
-            query["key-marker"] = Self.texts(of: "NextKeyMarker", in: xml).first { !$0.isEmpty }
-            query["version-id-marker"] = Self.texts(of: "NextVersionIdMarker", in: xml).first { !$0.isEmpty }
+            query["key-marker"] = xml.texts(of: "NextKeyMarker").first { !$0.isEmpty }
+            query["version-id-marker"] = xml.texts(of: "NextVersionIdMarker").first { !$0.isEmpty }
             guard query != last, query["key-marker"] != nil else {
                 throw BackupError("\(self): the server gives the same page of a list again and again")
             }
@@ -177,18 +175,5 @@ package struct S3Target: BackupTarget {
 
     private func refusal(_ response: HTTPSResponse, to action: String, _ name: String) -> BackupError {
         BackupError("\(self)/\(name): cannot \(action): \(response.s3Reason)")
-    }
-
-    /// The texts of all elements of this name. S3 gives them neither attributes nor children.
-    package static func texts(of element: String, in xml: String) -> [String] {
-        xml.components(separatedBy: "<\(element)>").dropFirst().map { rest in
-            let text = String(rest.prefix { $0 != "<" })
-            guard text.contains("&") else { return text }
-            return text.replacing(/&(#x|#)?(\w+);/) { match in
-                let named = ["amp": "&", "lt": "<", "gt": ">", "quot": "\"", "apos": "'"][String(match.2)]
-                let number = match.1.flatMap { UInt32(match.2, radix: $0 == "#" ? 10 : 16) }
-                return named ?? number.flatMap { Unicode.Scalar($0) }.map { String($0) } ?? String(match.0)
-            }
-        }
     }
 }

@@ -27,11 +27,11 @@ package struct S3Versions: Sendable {
     }
 
     /// Takes a page of ListObjectVersions, which has the newest version of a key first.
-    package mutating func add(page xml: String) throws {
+    package mutating func add(page xml: S3Element) throws {
         var keys: Set<String> = openKey.map { [$0] } ?? []
         for kind in ["Version", "DeleteMarker"] {
-            for item in xml.components(separatedBy: "<\(kind)>").dropFirst() {
-                let parts = ["Key", "VersionId", "LastModified"].compactMap { S3Target.texts(of: $0, in: item).first }
+            for item in xml.all(kind) {
+                let parts = ["Key", "VersionId", "LastModified"].compactMap { item.texts(of: $0).first }
                 guard parts.count == 3, let time = RFC3339.microseconds(from: parts[2]) else {
                     throw BackupError("the server lists a version without its key, id or time")
                 }

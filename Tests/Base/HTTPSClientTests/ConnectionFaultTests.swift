@@ -111,9 +111,7 @@ struct ConnectionFaultTests {
         let ca = try String(contentsOfFile: certificates.directory + "/ca.crt", encoding: .utf8)
         let other = try String(contentsOfFile: certificates.directory + "/other.crt", encoding: .utf8)
         try other.write(toFile: path, atomically: true, encoding: .utf8)
-        var configuration = TLSConfiguration.makeClientConfiguration()
-        configuration.additionalTrustRoots = [.file(path)]
-        let client = isAdditional ? HTTPSClient(configuration) : try HTTPSClient(authorityPath: path)
+        let client = isAdditional ? HTTPSClient(additionalAuthorityPaths: [path]) : try HTTPSClient(authorityPath: path)
         for (bundle, isTrusted) in [(other, false), (other + ca, true), (other + ca.prefix(99), true), (other, false)] {
             try bundle.write(toFile: path, atomically: true, encoding: .utf8)
             let error = await #expect(throws: HTTPSError.self) {

@@ -1,41 +1,40 @@
 import HTTPSClient
 import NIOCore
-import NIOSSL
 import SocketFixture
 import Testing
 
 @Suite("Requests over a connection", .timeLimit(.minutes(5)))
 struct HTTPSClientTests {
-    private let client = HTTPSClient(.makeClientConfiguration())
+    private let client = HTTPSClient()
     private let server: LoopbackSocket
+
+    private var endpoint: HTTPSEndpoint { HTTPSEndpoint(host: "127.0.0.1", port: server.port, isEncrypted: false) }
 
     init() throws { server = try .listening() }
 
     /// Sends requests over one connection to a server that gives these answers, one to each, and then closes.
     private func exchange(
         _ answers: [String], timeout: TimeAmount = .seconds(30), needsBody: Bool = true
-    ) async throws -> [HTTPSConnection.Exchange] {
+    ) async throws -> [Result<HTTPSResponse, HTTPSError>] {
         let serving = Task.detached { [server] in
             let socket = try server.accepted()
             for answer in answers {
-                var head: [UInt8] = []
-                while !head.suffix(4).elementsEqual("\r\n\r\n".utf8) { head += try socket.read(1) }
+                _ = try socket.readHead()
                 // The client may close before it has all of an answer.
                 try? socket.write(Array(answer.utf8), pieces: [1, 7, 30])
             }
             if answers.last?.isEmpty == true { _ = socket.ends() }
         }
-        let endpoint = HTTPSEndpoint(host: "127.0.0.1", port: server.port, isEncrypted: false)
-        let exchanges = try await client.run { [client] in
-            let connection = try await client.connect(to: endpoint)
-            var exchanges: [HTTPSConnection.Exchange] = []
-            for _ in answers {
+        var exchanges: [Result<HTTPSResponse, HTTPSError>] = []
+        for _ in answers {
+            do {
+                let request = HTTPSRequest("GET", "/", token: nil)
                 exchanges.append(
-                    await connection.exchange(
-                        HTTPSRequest("GET", "/", token: nil), body: nil, timeout: timeout, needsBody: needsBody))
+                    .success(
+                        try await client.request(request, to: endpoint, timeout: timeout, over: .kept, needsBody: needsBody)))
+            } catch {
+                exchanges.append(.failure(error))
             }
-            connection.close()
-            return exchanges
         }
         try await serving.value
         return exchanges
@@ -68,7 +67,7 @@ struct HTTPSClientTests {
 
     @Test("A server that says nothing is left in time")
     func silence() async throws {
-        let exchange = try #require(try await exchange([""], timeout: .milliseconds(50)).first)
+        let exchange = try #require(try await exchange([""], timeout: .milliseconds(500)).first)
         guard case .failure(.timeout) = exchange else {
             Issue.record("\(exchange)")
             return
@@ -82,6 +81,72 @@ struct HTTPSClientTests {
         #expect(try exchange.get().status == 200)
     }
 
+    @Test("A request is not repeated when its kept connection ends without an answer")
+    func once() async throws {
+        let serving = Task.detached { [server] in
+            do {
+                let kept = try server.accepted()
+                _ = try kept.readHead()
+                try kept.write(Array("HTTP/1.1 204 No Content\r\n\r\n".utf8))
+                _ = try kept.readHead()
+            }
+            return try server.accepted().readToEnd()
+        }
+        let request = HTTPSRequest("POST", "/pay", token: nil)
+        _ = try await client.request(request, to: endpoint, timeout: .seconds(30), over: .kept)
+        let error = await #expect(throws: HTTPSError.self) {
+            try await client.request(request, to: endpoint, timeout: .seconds(30), over: .kept)
+        }
+        #expect(error?.mayBeSent == true)
+        #expect(try await serving.value == [])
+    }
+
+    @Test("A request goes out as it was given, and to the address that was given")
+    func head() async throws {
+        let serving = Task.detached { [server] in
+            let socket = try server.accepted()
+            defer { try? socket.write(Array("HTTP/1.1 204 No Content\r\n\r\n".utf8)) }
+            return try socket.readHead()
+        }
+        var connection = HTTPSClient.Connection.own
+        connection.address = "127.0.0.1"
+        _ = try await client.request(
+            HTTPSRequest("PUT", "/a/../b%20?c", token: nil, fields: ["empty": ""]),
+            to: HTTPSEndpoint(host: "shop.example", port: server.port, isEncrypted: false), timeout: .seconds(30),
+            over: connection)
+        let head = "PUT /a/../b%20?c HTTP/1.1\r\nHost: shop.example:\(server.port)\r\nempty:\r\nContent-Length: 0\r\n\r\n"
+        #expect(try await serving.value == head)
+    }
+
+    @Test(
+        "A line end in a header, and a path that could name a host, are not sent",
+        arguments: [HTTPSRequest("GET", "/", token: "a\r\nb: c"), HTTPSRequest("GET", "@localhost/", token: nil)])
+    func invalid(_ request: HTTPSRequest) async {
+        let error = await #expect(throws: HTTPSError.self) {
+            try await client.request(request, to: endpoint, timeout: .seconds(5))
+        }
+        #expect(error?.mayBeSent == false)
+    }
+
+    @Test("A forwarded answer reaches a slow reader whole, with its chunks")
+    func forwarding() async throws {
+        let chunk = "10000\r\n" + String(repeating: "x", count: 0x10000) + "\r\n"
+        let answer = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n" + String(repeating: chunk, count: 40) + "0\r\n\r\n"
+        let serving = Task.detached { [server] in
+            let socket = try server.accepted()
+            _ = try socket.readHead()
+            try socket.write(Array(answer.utf8))
+        }
+        var received: [UInt8] = []
+        try await client.forward(HTTPSRequest("GET", "/", token: nil), body: ByteBuffer(), to: endpoint, silence: .seconds(30)) {
+            #expect($0.readableBytes < 256 << 10)
+            received += $0.readableBytesView
+            try await Task.sleep(for: .milliseconds(2))
+        }
+        try await serving.value
+        #expect(received.elementsEqual(answer.utf8))
+    }
+
     @Test("A problem document is shown with its faults")
     func problem() {
         let response = HTTPSResponse(
@@ -92,6 +157,14 @@ struct HTTPSClientTests {
         #expect(response.problem == "Fields are invalid: nothing was taken [line 3, amount: is negative]")
         let single = #"{"title":"Invalid","detail":"id is odd","errors":[{"field":"id","detail":"is odd"}]}"#
         #expect(HTTPSResponse(body: ByteBuffer(string: single)).problem == "Invalid: id is odd")
+    }
+}
+
+extension LoopbackSocket {
+    fileprivate func readHead() throws -> String {
+        var head: [UInt8] = []
+        while !head.suffix(4).elementsEqual("\r\n\r\n".utf8) { head += try read(1) }
+        return String(decoding: head, as: UTF8.self)
     }
 }
 

@@ -2,7 +2,6 @@ import Deliveries
 import HTTPSClient
 import NIOCore
 import NIOHTTP1
-import NIOSSL
 import Testing
 
 @Suite("Proxies and kept connections", .serialized, .timeLimit(.minutes(5)))
@@ -12,7 +11,7 @@ struct OutboundTests {
         let policy = TargetPolicy(allowedRanges: isAllowed ? [NetworkRange("127.0.0.1")!] : [])
         let roots = try WebhookMaterial.shared.get().authority
         var options = WebhookOptions(
-            policy: policy, timeout: .seconds(60), additionalTrustRoots: [.certificates(roots)])
+            policy: policy, timeout: .seconds(60), authorityPaths: roots)
         options.proxies = ProxyRules(["HTTPS_PROXY": "localhost:\(receiver.port)"], local: "")
         let endpoint = try WebhookEndpoint(
             name: "desk", url: WebhookURL("https://\(host):\(receiver.port)/", policy: policy),
@@ -50,16 +49,14 @@ struct OutboundTests {
     @Test("Requests at the same time get their own answers over kept connections")
     func keptConnections() async throws {
         try await TestReceiver.run(script: { .answer(200, ["Path": $0.path]) }) { receiver in
-            let server = KeptConnections.Server(
-                HTTPSEndpoint(host: "127.0.0.1", port: receiver.port, isEncrypted: false))
-            let kept = KeptConnections(client: HTTPSClient(.makeClientConfiguration()))
+            let server = HTTPSEndpoint(host: "127.0.0.1", port: receiver.port, isEncrypted: false)
+            let client = HTTPSClient()
             try await withThrowingTaskGroup(of: Void.self) { group in
                 for lane in 0..<8 {
                     group.addTask {
                         for turn in 0..<20 {
                             let request = HTTPSRequest("GET", "/\(lane)/\(turn)", token: nil)
-                            let response = try await kept.send(
-                                request, body: ByteBuffer(), to: server, timeout: .seconds(60))
+                            let response = try await client.request(request, to: server, timeout: .seconds(60), over: .kept)
                             #expect(response.headers["Path"] == ["/\(lane)/\(turn)"])
                         }
                     }

@@ -10,7 +10,7 @@ private let madeDirectory = Mutex("")
 final class WebhookMaterial: Sendable {
     let directory: String
     let serverContext: NIOSSLContext
-    let authority: [NIOSSLCertificate]
+    var authority: [String] { [directory + "/ca.crt"] }
 
     static let shared = Result { try WebhookMaterial() }
 
@@ -33,7 +33,6 @@ final class WebhookMaterial: Sendable {
                     -out server.crt 2>/dev/null
                 """, directory,
             ], input: [])
-        authority = try NIOSSLCertificate.fromPEMFile(directory + "/ca.crt")
         let chain = try NIOSSLCertificate.fromPEMFile(directory + "/server.crt").map(
             NIOSSLCertificateSource.certificate)
         let key = try NIOSSLPrivateKey(file: directory + "/server.key", format: .pem)

@@ -2,7 +2,6 @@ import Deliveries
 import Foundation
 import Logging
 import NIOHTTP1
-import NIOSSL
 import Synchronization
 import TestSupport
 import Testing
@@ -16,11 +15,11 @@ struct WebhookSenderTests {
         document: Array("{\"decision\":\"block\",\"reason\":\"größer\"}".utf8))
 
     private func options(
-        _ ranges: [String] = ["127.0.0.0/8"], timeout: Duration = patience, roots: [NIOSSLCertificate] = []
+        _ ranges: [String] = ["127.0.0.0/8"], timeout: Duration = patience, roots: [String] = []
     ) -> WebhookOptions {
         WebhookOptions(
             policy: TargetPolicy(allowsPlainHTTP: true, allowedRanges: ranges.map { NetworkRange($0)! }),
-            connectTimeout: patience, timeout: timeout, additionalTrustRoots: [.certificates(roots)])
+            connectTimeout: patience, timeout: timeout, authorityPaths: roots)
     }
 
     private func endpoint(_ url: String) throws -> WebhookEndpoint {

@@ -52,13 +52,12 @@ struct BadTokenTests {
             let client = try HTTPSClient(authorityPath: gateway.material.certificatePath)
             let (port, material) = (gateway.port, gateway.material)
             try await client.run {
-                let connection = try await client.connect(to: HTTPSEndpoint(host: "127.0.0.1", port: port))
-                defer { connection.close() }
+                let lane = RequestLane(client: client, endpoints: [HTTPSEndpoint(host: "127.0.0.1", port: port)], position: 0)
                 func send(_ route: String, _ fields: [String: String]) async throws -> HTTPSResponse {
                     let parts = route.split(separator: " ").map(String.init)
                     let path = parts[1].replacing(/\{\w+\}/, with: "1")
                     let request = HTTPSRequest(parts[0], path, token: nil, fields: fields)
-                    return try await connection.exchange(request, body: nil, timeout: .seconds(30)).get()
+                    return try await lane.exchange(request, body: nil, timeout: .seconds(30)).get()
                 }
                 for role in AccessRole.allCases {
                     let sound = ["authorization": "Bearer \(try Self.token(role, nil, material))"]

@@ -36,7 +36,7 @@ import Testing
         #expect(whole.webhooks.policy.allowsPlainHTTP)
         #expect(whole.webhooks.policy.allowedRanges.map(\.description) == ["10.0.0.0/8", "fd00::/8"])
         #expect(whole.webhooks.timeout == .seconds(2) && whole.webhooks.connectTimeout == .seconds(2))
-        #expect(whole.webhooks.additionalTrustRoots.count == 1 && whole.webhooks.connectionsPerTarget == 20)
+        #expect(whole.webhooks.authorityPaths.count == 1 && whole.webhooks.connectionsPerTarget == 20)
         #expect(whole.channel.retries.attempts == 3 && whole.channel.parallelism == 20)
     }
 

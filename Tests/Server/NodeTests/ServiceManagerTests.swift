@@ -1,34 +1,19 @@
 import Glibc
 import Logging
 import Node
+import Synchronization
 import Testing
 
 @Suite struct `The service manager` {
-    /// A datagram socket with an abstract name, as systemd may have one.
-    private final class Listener {
-        let name = "redoubt-test-\(UInt64.random(in: .min ... .max))"
-        private let descriptor = socket(AF_UNIX, Int32(SOCK_DGRAM.rawValue), 0)
+    private final class Listener: Sendable {
+        private let received = Mutex<[String]?>(nil)
 
-        deinit { close(descriptor) }
+        func listen() { received.withLock { $0 = [] } }
 
-        func listen() {
-            var address = sockaddr_un()
-            address.sun_family = sa_family_t(AF_UNIX)
-            let bytes = [0] + Array(name.utf8)
-            withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: bytes) }
-            let length = socklen_t(MemoryLayout<sa_family_t>.size + bytes.count)
-            let status = withUnsafePointer(to: &address) { pointer in
-                pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { bind(descriptor, $0, length) }
-            }
-            #expect(status == 0)
-        }
+        func notify(_ message: String) -> Int32 { received.withLock { $0?.append(message) == nil ? -ECONNREFUSED : 1 } }
 
         /// What has arrived since the last call.
-        func messages() -> [String] {
-            var bytes = [UInt8](repeating: 0, count: 4_096)
-            let count = recv(descriptor, &bytes, 4_096, Int32(MSG_DONTWAIT))
-            return count < 0 ? [] : [String(decoding: bytes[..<count], as: UTF8.self)] + messages()
-        }
+        func messages() -> [String] { received.withLock { exchange(&$0, with: []) ?? [] } }
     }
 
     private let listener = Listener()
@@ -36,7 +21,7 @@ import Testing
 
     init() {
         let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
-        manager = ServiceManager(socketPath: "@" + listener.name, logger: logger)
+        manager = ServiceManager(logger: logger) { [listener] in listener.notify($0) }
     }
 
     @Test func `hears of the start once, and not before clients can connect`() {

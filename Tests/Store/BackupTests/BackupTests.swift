@@ -88,17 +88,17 @@ import struct Security.SealingKey
     @Test func `texts of XML are read as they were before they were escaped`() {
         let letters = [
             ("a", "a"), ("/", "/"), ("é", "é"), ("é", "&#233;"), ("'", "&#x27;"), ("&", "&amp;"), ("<", "&lt;"),
-            ("lt;", "lt;"), ("\"", "&quot;"),
+            ("lt;", "lt;"), ("<&", "<![CDATA[<&]]>"), ("\"", "&quot;"),
         ]
         var random = SeededRandom(seed: 2)
         for _ in 0..<200 {
             let keys = (0..<random.next(below: 4)).map { _ in
                 (0..<6).map { _ in letters[random.next(below: letters.count)] }
             }
-            let xml = "<KeyCount>3</KeyCount>" + keys.map { "<C><Key>\($0.map(\.1).joined())</Key></C>" }.joined()
-            #expect(S3Target.texts(of: "Key", in: xml) == keys.map { $0.map(\.0).joined() })
-            #expect(
-                S3Target.texts(of: "Key", in: String(xml.prefix(random.next(below: xml.count)))).count <= keys.count)
+            let xml = keys.map { #"<C><Key a="b">\#($0.map(\.1).joined())</Key></C>"# }.joined()
+            let document = Array("<List><KeyCount>3</KeyCount>\(xml)</List>".utf8)
+            #expect(S3Element(document: document)?.texts(of: "Key") == keys.map { $0.map(\.0).joined() })
+            #expect(S3Element(document: Array(document.prefix(random.next(below: document.count)))) == nil)
         }
     }
 

@@ -48,16 +48,16 @@ import Testing
 
     @Test func `files that were deleted long ago take no room`() throws {
         func item(_ kind: String, _ key: Int, second: Int) -> String {
-            "<\(kind)><Key>\(key)</Key><VersionId>v</VersionId><LastModified>1970-01-01T00:00:0\(second)Z</LastModified>"
+            "<\(kind)><Key>\(key)</Key><VersionId>v</VersionId><LastModified>1970-01-01T00:00:0\(second)Z</LastModified></\(kind)>"
         }
         var versions = S3Versions(sinceMicroseconds: 5_000_000, fileLimit: 2)
         for key in 10..<20 {
-            try versions.add(page: item("DeleteMarker", key, second: 2))
-            try versions.add(page: item("Version", key, second: 1))
+            try versions.add(items: item("DeleteMarker", key, second: 2))
+            try versions.add(items: item("Version", key, second: 1))
         }
-        try versions.add(page: item("Version", 20, second: 1) + item("Version", 21, second: 1))
+        try versions.add(items: item("Version", 20, second: 1) + item("Version", 21, second: 1))
         #expect(versions.names(in: "") == ["20", "21"])
-        #expect(throws: BackupError.self) { try versions.add(page: item("Version", 22, second: 1)) }
+        #expect(throws: BackupError.self) { try versions.add(items: item("Version", 22, second: 1)) }
     }
 
     @Test func `later deletions and overwrites don't count, and later files do`() throws {
@@ -75,11 +75,17 @@ import Testing
             }
             var versions = S3Versions(sinceMicroseconds: Int64(moment) * 1_000_000)
             let cut = random.next(below: items.count + 1)
-            try versions.add(page: items[..<cut].joined())
-            try versions.add(page: items[cut...].joined())
+            try versions.add(items: items[..<cut].joined())
+            try versions.add(items: items[cut...].joined())
             let folders: [String] = expected == nil ? [] : ["b&c"]
             #expect(versions.id(of: "a/b&c/d") == expected, "seed \(seed)")
             #expect(versions.names(in: "a/") == folders, "seed \(seed)")
         }
+    }
+}
+
+extension S3Versions {
+    fileprivate mutating func add(items: String) throws {
+        try add(page: try #require(S3Element(document: Array("<Page>\(items)</Page>".utf8))))
     }
 }

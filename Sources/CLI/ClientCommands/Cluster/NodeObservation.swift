@@ -32,17 +32,10 @@ extension ClusterClient {
 
     private func observe(_ endpoint: HTTPSEndpoint, timeout: TimeAmount) async -> NodeObservation {
         do {
-            let (cluster, ready) = try await client.run {
-                let connection = try await client.connect(to: endpoint, timeout: timeout)
-                defer { connection.close() }
-                let cluster = try await connection.exchange(
-                    HTTPSRequest("GET", "/cluster", token: token), body: nil, timeout: timeout
-                ).get()
-                let ready = try await connection.exchange(
-                    HTTPSRequest("GET", "/health/ready", token: token), body: nil, timeout: timeout
-                ).get()
-                return (cluster, ready)
-            }
+            let cluster = try await client.request(
+                HTTPSRequest("GET", "/cluster", token: token), to: endpoint, timeout: timeout)
+            let ready = try await client.request(
+                HTTPSRequest("GET", "/health/ready", token: token), to: endpoint, timeout: timeout)
             guard cluster.isSuccess else {
                 throw HTTPSError.refused(endpoint, status: cluster.status, cluster.problem)
             }

@@ -34,7 +34,6 @@ final class PauseProbe: Sendable {
     }
 
     private func longestPause(_ lane: RequestLane) async -> Duration {
-        defer { lane.close() }
         let began = ContinuousClock.now
         var longest = Duration.zero
         var since: ContinuousClock.Instant?
@@ -46,7 +45,6 @@ final class PauseProbe: Sendable {
                 since = nil
             } else {
                 since = since ?? sent
-                lane.close()
             }
             // A snapshot can take hours, and each read costs an audit record and an early commit in PostgreSQL. The
             // longest interval is still shorter than the pause of an election.

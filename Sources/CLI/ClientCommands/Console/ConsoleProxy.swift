@@ -129,7 +129,8 @@ package final class ConsoleProxy: Sendable {
             return try await answer.write(Self.problem(413, "too-large", "the body is larger than 8 MiB"))
         }
         let headers = request.head.headers.map { ($0.name.lowercased(), $0.value) }
-        let fields = Dictionary(headers.filter { !Self.ownHeaders.contains($0.0) }) { "\($0), \($1)" }
+        var fields = Dictionary(headers.filter { !Self.ownHeaders.contains($0.0) }) { "\($0), \($1)" }
+        fields["connection"] = "close"
         let forwarded = HTTPSRequest(request.head.method.rawValue, request.head.uri, token: token, fields: fields)
         let chosen = request.head.headers.first(name: Self.nodeHeader)
         let places: [Int]
@@ -145,11 +146,12 @@ package final class ConsoleProxy: Sendable {
         var refusal: ByteBuffer?
         var reasons: [String] = []
         for next in places {
+            var isAnswered = false
             do {
                 return try await client.forward(
                     forwarded, body: request.body, to: nodes[next], silence: .seconds(request.isRepeatable ? 20 : 60)
-                ) { piece, isFirst in
-                    if isFirst {
+                ) { piece in
+                    if !exchange(&isAnswered, with: true) {
                         if Self.isUnavailable(piece) { throw Unavailable(answer: piece) }
                         if chosen == nil { self.place.withLock { $0 = next } }
                     }
@@ -157,12 +159,12 @@ package final class ConsoleProxy: Sendable {
                 }
             } catch let error as Unavailable {
                 refusal = error.answer
-            } catch let error as ForwardingError {
+            } catch let error as HTTPSError where !isAnswered {
                 guard !error.mayBeSent || request.isRepeatable else {
-                    let detail = "\(error.reason). See whether it was done before you repeat it"
+                    let detail = "\(error). See whether it was done before you repeat it"
                     return try await answer.write(Self.problem(504, "outcome-unknown", detail))
                 }
-                reasons.append("\(error.reason)")
+                reasons.append("\(error)")
             }
         }
         let detail = "no node can be reached: \(reasons.joined(separator: "; "))"

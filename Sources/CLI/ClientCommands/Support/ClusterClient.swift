@@ -102,24 +102,13 @@ package struct ClusterClient: Sendable {
         let head = HTTPSRequest(
             request.method, request.path, token: token, contentType: body == nil ? nil : request.contentType,
             fields: request.fields)
-        return try await client.run { [client] () async throws -> HTTPSResponse in
-            let connection: HTTPSConnection
-            do throws(HTTPSError) {
-                connection = try await client.connect(to: endpoint)
-            } catch {
-                throw Self.failure(of: error) ?? AdministrationFailure.unreachable([error.description])
-            }
-            defer { connection.close() }
+        do {
             // A snapshot takes time, and so does a leader that hands over.
-            return try await connection.exchange(head, body: body, timeout: .seconds(60))
-                .mapError { Self.failure(of: $0) ?? AdministrationFailure.unknown($0.description) }.get()
+            return try await client.request(head, to: endpoint, body: body, timeout: .seconds(60))
+        } catch {
+            if case .handshake(_, _, isLasting: true) = error { throw AdministrationFailure.untrusted([error.description]) }
+            throw error.mayBeSent ? AdministrationFailure.unknown(error.description) : .unreachable([error.description])
         }
-    }
-
-    /// What a failed handshake means: no request was sent. Nil for other errors.
-    private static func failure(of error: HTTPSError) -> AdministrationFailure? {
-        guard case .handshake(_, _, let isLasting) = error else { return nil }
-        return isLasting ? .untrusted([error.description]) : .unreachable([error.description])
     }
 }
 

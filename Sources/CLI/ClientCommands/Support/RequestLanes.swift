@@ -6,17 +6,16 @@ package struct RequestLanes: Sendable {
     private let client: HTTPSClient
     private let lanes: [LoopBound<RequestLane>]
 
-    package init(_ cluster: ClusterClient, count: Int, isBare: Bool = false) {
+    package init(_ cluster: ClusterClient, count: Int) {
         client = cluster.client
         lanes = (0..<count).map {
             LoopBound(
-                value: RequestLane(client: cluster.client, endpoints: cluster.endpoints, position: $0, isBare: isBare))
+                value: RequestLane(client: cluster.client, endpoints: cluster.endpoints, position: $0))
         }
     }
 
     /// Opens the connections before anything is measured. Returns the first failure.
     package func open() async -> HTTPSError? {
-        // The handshake is finished only after an exchange.
         let answers = await onEach { lane in
             await lane.exchange(HTTPSRequest("GET", "/health/live", token: nil), body: nil, timeout: .seconds(10))
         }

@@ -109,7 +109,6 @@ final class ReplayRun: @unchecked Sendable {
     }
 
     private func post(over lane: RequestLane) async {
-        defer { lane.close() }
         var body = ByteBuffer()
         while !isStopped {
             body.clear()

@@ -6,7 +6,7 @@ public enum TableFormat: String, CaseIterable, Sendable {
 /// How a file is opened. What is nil is found out from the content.
 public struct FileOptions: Sendable {
     public var format: TableFormat?
-    /// A name that iconv knows. A byte-order mark in the file overrides it.
+    /// A name that ICU knows. A byte-order mark in the file overrides it.
     public var encoding: String?
     /// The sheet of a workbook.
     public var sheet: String?

@@ -7,7 +7,9 @@ enum ForeignText {
         if begins("<!doctype html", "<html", "<table") { return "HTML" }
         if begins("ofxheader:", "<ofx>") { return "OFX" }
         if begins("!type:") { return "QIF" }
-        if begins(":20:", "{1:f01") { return "a SWIFT statement" }
+        // A bank may put lines of its own before the first statement.
+        let firstLines = start.split(whereSeparator: \.isNewline).prefix(10)
+        if begins("{1:f01") || firstLines.contains(where: { $0.hasPrefix(":20:") }) { return "a SWIFT statement" }
         // <DATE>,<AMOUNT> is a header.
         let hasTags = begins("<") && ["</", "/>", "xmlns"].contains { (mark: String) in start.contains(mark) }
         return begins("<?xml", "<!--") || hasTags ? "XML" : nil

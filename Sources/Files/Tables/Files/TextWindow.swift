@@ -13,12 +13,8 @@ final class TextWindow {
     @exclusivity(unchecked) private(set) var isComplete = false
 
     private let stream: UnpackedBytes
-    private let named: NamedEncoding?
-    private var decoder = TextDecoder()
+    private let decoder: TextDecoder
     private var piece = [UInt8](repeating: 0, count: 256 << 10)
-    /// How many bytes the decoder has added. Unless the text is UTF-16, only Windows-1252 makes it longer. Nil once there
-    /// is no guess to report.
-    private var growth: Int?
 
     /// Reads the first piece.
     init(_ file: UnpackedFile) throws(TableError) {
@@ -27,15 +23,11 @@ final class TextWindow {
         }
         self.file = file
         self.stream = stream
-        let head = stream.head
-        let isUTF32 = head.starts(with: [0xFF, 0xFE, 0, 0]) || head.starts(with: [0, 0, 0xFE, 0xFF])
-        let hasMark = [[0xEF, 0xBB, 0xBF], [0xFF, 0xFE], [0xFE, 0xFF]].contains { head.starts(with: $0) }
-        if let name = isUTF32 ? "UTF-32" : hasMark ? nil : file.options.encoding {
-            named = try NamedEncoding(name, path: file.raw.path)
-        } else {
-            named = nil
-            if !hasMark, !head.prefix(2).contains(0) { growth = 0 }
+        guard let decoder = file.options.encoding.map(TextDecoder.init(encoding:)) ?? TextDecoder() else {
+            let name = file.options.encoding ?? ""
+            throw TableError("'\(name)' is no encoding like windows-1251 or shift_jis", in: file.raw.path)
         }
+        self.decoder = decoder
         try readOn()
         if file.options.format != .csv, let format = ForeignText.format(of: text) {
             throw TableError("this is \(format), which is not read; export the table as CSV, .xlsx or JSON", in: path)
@@ -53,23 +45,17 @@ final class TextWindow {
         let count = try stream.read(into: &piece)
         try file.options.check(bytes: stream.count, of: path)
         isComplete = count == 0
-        if let named {
-            if named.convert(piece[..<count], into: &text) { return }
-            let number = line + text.count { $0 == 0x0A }
-            throw TableError("line \(number) is not valid \(named.name); give another --encoding", in: path)
-        }
-        let start = text.count
-        text.append(contentsOf: piece[..<count])
-        do throws(UnreadableText) {
-            try decoder.decode(&text, from: start, isLast: isComplete)
+        let wasGuessed = decoder.isGuessed
+        do {
+            try decoder.decode(piece[..<count], isLast: count < piece.count, into: &text)
         } catch {
-            let advice = error.reason.hasSuffix("UTF-8") ? " or give --encoding" : ""
-            throw TableError("line \(line + error.line - 1) \(error.reason)\(advice)", in: path)
+            let advice =
+                "save the file as UTF-8, or give --encoding: windows-1252 for Western Europe, windows-1250 for Central "
+                + "Europe, windows-1251 for Cyrillic, or another"
+            throw TableError("line \(line + error.line - 1) \(error.reason); \(advice)", in: path)
         }
-        growth? += text.count - start - count
-        guard growth ?? 0 > 0 else { return }
-        growth = nil
-        file.options.notice("\(path) is not UTF-8 and is read as Windows-1252; --encoding changes that")
+        guard decoder.isGuessed, !wasGuessed, let name = decoder.encoding else { return }
+        file.options.notice("\(path) is not UTF-8 and is read as \(name); --encoding changes that")
     }
 
     /// The byte at `position`. Nil at the end of the file.

@@ -8,8 +8,10 @@ package enum JSONEncoding {
     package static func withUTF8<Value, Failure: Error>(
         _ document: UnsafeRawBufferPointer, _ body: (UnsafeRawBufferPointer) throws(Failure) -> Value
     ) throws(Failure) -> Value {
+        var text: [UInt8] = []
         guard document.count >= 2, isUTF16(document[0], document[1]),
-            let text = try? TextEncoding.utf8(of: Array(document))
+            let decoder = TextDecoder(encoding: document[0] == 0 ? "UTF-16BE" : "UTF-16LE"),
+            (try? decoder.decode(ArraySlice(document), isLast: true, into: &text)) != nil
         else { return try body(document) }
         return try text.withUnsafeBufferPointer { text throws(Failure) in try body(UnsafeRawBufferPointer(text)) }
     }

@@ -49,27 +49,13 @@ final class ChaosClient {
         }
     }
 
-    /// Closes the connections.
-    func close() {
-        for lane in lanes.values { lane.close() }
-    }
-
     /// One try, at this node.
     /// - Parameter patience: microseconds after which the client closes its connection; nil: it waits for the node.
     @discardableResult
     func attempt(_ operation: ClientOperation, at node: Int, patience: Int64? = nil) async -> CallOutcome {
         let lane = lanes[node]!
         let sent = recorder.now
-        let result: CallOutcome
-        do throws(HTTPSError) {
-            try await lane.connect()
-            let alarm = patience.map { close(lane, after: $0) }
-            result = await exchange(operation, lane)
-            alarm?.cancel()
-        } catch {
-            // Without a connection not a byte of the request has left.
-            result = CallOutcome(outcome: .refused, problem: error.description)
-        }
+        let result = await exchange(operation, lane, patience: patience)
         let isOnTopic = cluster.settings.usesKafka && operation.goesThroughBrokers
         let asked = operation.transactions
         let answered = result.transactions ?? asked
@@ -86,12 +72,13 @@ final class ChaosClient {
         return result
     }
 
-    private func close(_ lane: RequestLane, after microseconds: Int64) -> Task<Void, Never> {
-        nonisolated(unsafe) let lane = lane
-        return Task(executorPreference: cluster.client.loopExecutor) {
-            try? await Task.sleep(for: .microseconds(microseconds))
-            if !Task.isCancelled { lane.close() }
-        }
+    private func exchange(_ operation: ClientOperation, _ lane: RequestLane, patience: Int64?) async -> CallOutcome {
+        guard let patience else { return await exchange(operation, lane) }
+        nonisolated(unsafe) let (client, lane) = (self, lane)
+        let call = Task(executorPreference: cluster.client.loopExecutor) { await client.exchange(operation, lane) }
+        try? await Task.sleep(for: .microseconds(patience))
+        call.cancel()
+        return await call.value
     }
 
     /// A list goes on at its cursor until it is complete.
@@ -113,7 +100,7 @@ final class ChaosClient {
         let body = operation.body.map { ByteBuffer(string: $0) }
         switch await lane.exchange(request, body: body, timeout: Self.timeout) {
         case .success(let response): return CallOutcome(response, to: operation)
-        case .failure(let error): return CallOutcome(outcome: .unknown, problem: error.description)
+        case .failure(let error): return CallOutcome(outcome: error.mayBeSent ? .unknown : .refused, problem: error.description)
         }
     }
 }

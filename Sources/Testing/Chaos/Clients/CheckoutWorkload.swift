@@ -38,7 +38,6 @@ final class CheckoutWorkload: @unchecked Sendable {
 
     func prepare() async throws {
         let client = makeClient()
-        defer { client.close() }
         for first in stride(from: 0, to: Self.customers, by: Self.batchSize) {
             let payments = (first..<first + Self.batchSize).map { Payment(ofCustomer: $0, using: &random) }
             let groups = Dictionary(grouping: payments) { Self.checkedUsers.contains($0.user) }
@@ -57,7 +56,6 @@ final class CheckoutWorkload: @unchecked Sendable {
         let began = ContinuousClock.now
         await inParallel(perSecond) { [self] index in
             let client = makeClient()
-            defer { client.close() }
             var due = began + .seconds(1) * index / perSecond
             while true {
                 await cluster.client.sleep(until: due)
@@ -77,7 +75,6 @@ final class CheckoutWorkload: @unchecked Sendable {
         burst = Task(executorPreference: cluster.client.loopExecutor) {
             await self.inParallel(Self.burstClients) { [self] index in
                 let client = makeClient()
-                defer { client.close() }
                 while isBursting, !recorder.isFull {
                     let result = await pay(makePayment(), client, index)
                     if result.status == 429 { burstCounts.refused += 1 }

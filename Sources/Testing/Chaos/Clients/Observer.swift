@@ -42,7 +42,6 @@ final class Observer: @unchecked Sendable {
             round += 1
             try? await Task.sleep(for: .milliseconds(250))
         }
-        lane.close()
     }
 
     private func look(at node: Int, _ lane: RequestLane) async -> ViewRecord {

@@ -84,7 +84,6 @@ final class Workload: @unchecked Sendable {
     /// Makes the rules, the lists and the first payments that are labelled. To be called before the first fault.
     func prepare() async throws {
         let client = makeClient(0)
-        defer { client.close() }
         var operations = [
             ClientOperation.replaceRules(Self.rules + Self.counters, expecting: 0, number: recorder.nextOperation())
         ]
@@ -153,7 +152,6 @@ final class Workload: @unchecked Sendable {
             await step(client, &random)
             try? await Task.sleep(for: .milliseconds(Int.random(in: Self.pauseMilliseconds, using: &random)))
         }
-        client.close()
     }
 
     private func makeClient(_ number: Int) -> ChaosClient {
