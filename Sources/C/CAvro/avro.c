@@ -21,7 +21,8 @@ static _Noreturn void give_up(redoubt_avro_result reason) {
 
 static void *allocate(void *context, void *old, size_t old_size, size_t size) {
     (void)context;
-    if (size == 0) return NULL;
+    // Null would be a failure for an array of elements without bytes.
+    if (size == 0) return arena;
     if (size > sizeof arena - used) give_up(REDOUBT_AVRO_TOO_LARGE);
     if (first_frame - (uintptr_t)__builtin_frame_address(0) > STACK_BYTES) give_up(REDOUBT_AVRO_TOO_DEEP);
     void *memory = arena + used;
@@ -54,8 +55,6 @@ redoubt_avro_result redoubt_avro_read(avro_value_iface_t *type, const void *byte
 
 void redoubt_avro_release_class(avro_value_iface_t *type) { avro_value_iface_decref(type); }
 
-avro_type_t redoubt_avro_type(avro_schema_t schema) { return avro_typeof(schema); }
-
 bool redoubt_avro_boolean(avro_value_t value) {
     int flag = 0;
     avro_value_get_boolean(&value, &flag);
@@ -65,11 +64,12 @@ bool redoubt_avro_boolean(avro_value_t value) {
 int64_t redoubt_avro_integer(avro_value_t value) {
     int64_t wide = 0;
     int32_t narrow = 0;
-    switch (avro_value_get_type(&value)) {
-    case AVRO_INT64: avro_value_get_long(&value, &wide); return wide;
-    case AVRO_INT32: avro_value_get_int(&value, &narrow); return narrow;
-    default: avro_value_get_enum(&value, &narrow); return narrow;
+    if (avro_value_get_type(&value) == AVRO_INT64) {
+        avro_value_get_long(&value, &wide);
+        return wide;
     }
+    avro_value_get_int(&value, &narrow);
+    return narrow;
 }
 
 float redoubt_avro_float(avro_value_t value) {

@@ -55,10 +55,12 @@ struct AmountSummary {
 
     /// Fewer amounts like 120.00 may all be whole by chance.
     private static let fewAmounts = 20
+    /// ISO 4217 gives them decimals that nobody pays with, and their prices are large.
+    private static let usuallyWhole: Set<String> = ["COP", "CZK", "HUF", "IDR", "PKR", "RSD", "TWD"]
 
     private var tallies: [Tally] = []
     private var hasFractions = false
-    /// Some cell is like 120.00.
+    /// Some cell is like 120.00 or €120.
     var hasWrittenDecimals = false
 
     mutating func add(_ money: PaymentRow.Money) {
@@ -76,7 +78,12 @@ struct AmountSummary {
         }
     }
 
-    /// Nil unless the amounts look like minor units.
+    /// Few shops have a usual order of 500 without cents, but many have one of 5.00.
+    var areLikelyMinorUnits: Bool {
+        !hasWrittenDecimals && tallies.contains { $0.decimals > 0 && $0.median >= 500 * $0.unit && !Self.usuallyWhole.contains("\($0.currency)") }
+    }
+
+    /// Nil unless the amounts may be minor units.
     var doubt: String? {
         let large = tallies.filter { $0.decimals > 0 && $0.largest >= 100 * $0.unit }
         guard !hasFractions, let tally = large.max(by: { $0.count < $1.count }),

@@ -29,8 +29,12 @@ public struct ColumnMapping: Sendable {
     public var ignored: [String] = []
     public var forms = CellForms()
     public var file = FileOptions()
-    /// 1250 is 12.50 dollars, or 1,250 yen.
-    public var hasMinorUnits = false
+    /// 1250 is 12.50 dollars, or 1,250 yen. Nil if nobody has said either.
+    public var hasMinorUnits: Bool?
+    /// The decimals that minor units have in these currencies, instead of those of ISO 4217.
+    var minorDigits: [CurrencyTag: Int] = [:]
+    /// Goes before each id and reference, so that tables with the same ids stay apart.
+    var referencePrefix: String?
     /// Amounts may have more decimals than their currency.
     public var rounds = false
     public var negative: Negative?
@@ -68,11 +72,30 @@ public struct ColumnMapping: Sendable {
         values[role, default: [:]][value.lowercased()] = meaning
     }
 
+    public mutating func set(minorDigits text: String, of code: String) throws(TableError) {
+        guard let currency = CurrencyTag(code.uppercased()), let digits = Int(text), 0...4 ~= digits else {
+            throw TableError("minor digits need a currency and 0 to 4 decimals, such as ISK and 2")
+        }
+        minorDigits[currency] = digits
+    }
+
+    public mutating func set(referencePrefix prefix: String) throws(TableError) {
+        if let fault = Self.fault(ofReferencePrefix: prefix) { throw TableError("the prefix of references \(fault)") }
+        referencePrefix = prefix
+    }
+
+    /// It may be a topic's name with a colon.
+    public static func fault(ofReferencePrefix prefix: String) -> String? {
+        let isValid = prefix.utf8.count <= 250 && prefix.utf8.allSatisfy { 0x21...0x7E ~= $0 }
+        return isValid ? nil : "must have at most 250 ASCII characters, without spaces"
+    }
+
     /// What also holds for the labels that come with such payments.
     public func forLabels(over own: ColumnMapping) -> ColumnMapping {
         var mapping = own
         mapping.forms.zone = own.forms.zone ?? forms.zone
         mapping.forms.dateOrder = own.forms.dateOrder ?? forms.dateOrder
+        mapping.referencePrefix = own.referencePrefix ?? referencePrefix
         mapping.file.encoding = own.file.encoding ?? file.encoding
         // "All others are legitimate" is not meant for a file of chargebacks.
         let words = values[.label]?.filter { $0.key != "*" && TableRow.flag($0.key, isAnswer: true) == nil }
@@ -122,6 +145,8 @@ extension ColumnMapping {
                         try set(value: value, of: target, to: try Self.text(meaning, value))
                     }
                 }
+            case "minor_digits":
+                for (code, digits) in try Self.pairs(node, key) { try set(minorDigits: try Self.text(digits, code), of: code) }
             case "header": file.header = try Self.texts(node, key)
             case "ignore": ignored = try Self.texts(node, key)
             default: try set(key, try Self.text(node, key))
@@ -145,6 +170,7 @@ extension ColumnMapping {
         case "format": file.format = try word(TableFormat.self)
         case "encoding": file.encoding = text
         case "sheet": file.sheet = text
+        case "reference_prefix": try set(referencePrefix: text)
         case "first_day":
             firstMicroseconds = WrittenTime.read(text)
             guard firstMicroseconds != nil else { throw TableError("first_day must be a day like 2018-01-01") }
@@ -154,7 +180,7 @@ extension ColumnMapping {
         default:
             throw TableError(
                 "'\(key)' is not one of columns, constants, values, ignore, currency, time_zone, date_format, decimal, "
-                    + "minor_units, round, negative, first_day, format, encoding, header and sheet")
+                    + "minor_units, minor_digits, round, negative, reference_prefix, first_day, format, encoding, header and sheet")
         }
     }
 

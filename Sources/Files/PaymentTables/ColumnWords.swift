@@ -3,7 +3,7 @@ import Tables
 /// The different words of a column, in small letters. They show what a word means that has several meanings.
 struct ColumnWords {
     /// A column with more is no column of kinds or statuses.
-    private static let mostWords = 1_000
+    static let mostWords = 1_000
 
     private var words: [Int: Set<String>] = [:]
 

@@ -11,10 +11,13 @@ final class MappedTable {
     private let inLabels: Bool
     private let isEscapedExport, isCorrected: Bool
     private var (warnings, skipped) = (RowRemarks(), RowRemarks())
+    private(set) var doubts: [String] = []
     private var said: Set<String> = []
     private var placesByName: [String: Int?] = [:]
     private var floats = FloatColumns()
     private var words = ColumnWords()
+    private var statusMeanings: [String: String?] = [:]
+    private var testMode: TestMode?
     /// Whether the outcome's column has shown that it says what became of payments.
     private(set) var hasStatuses = false
 
@@ -90,6 +93,7 @@ final class MappedTable {
 
     private func prepareCells() {
         (invalid.header, placesByName) = (reader.header, [:])
+        testMode = options.isLive ? nil : TestMode(columns, options.mapping)
         cells.numbers = [columns[.amount], columns[.refundedAmount]].compactMap(\.self)
         cells.times = [ColumnRole.occurredAt, .refundedAt, .labelledAt].flatMap { role in
             columns.sources[role.rawValue].columns.map { timeColumns($0, role) }
@@ -113,6 +117,11 @@ final class MappedTable {
 
     /// Asks the provider's layout, and returns false if a value says that the row is to be skipped.
     func takes(_ row: TableRow) throws(TableError) -> Bool {
+        if let testMode, !isExact, testMode.marks(row) {
+            let name = columns.header[testMode.column].shown
+            skip("\(name) '\(row.text(testMode.column).shown)' marks a test; --ignore \"\(name)\" changes that", row)
+            return false
+        }
         if let derive = columns.provider?.derive {
             derived = try derive { (names: String...) in
                 names.lazy.compactMap(self.place).map(row.cleaned).first { !$0.isEmpty } ?? ""
@@ -147,7 +156,7 @@ final class MappedTable {
 
     /// Nil if the mapping decides, or nothing does.
     private func statusMeaning(_ row: TableRow) throws(TableError) -> String? {
-        guard options.readsStatusWords, !inLabels, !isExact, let column = column(.outcome, row) else { return nil }
+        guard !isExact, let column = column(.outcome, row) else { return nil }
         let word = row.cleaned(column).lowercased()
         let source = columns.sources[ColumnRole.outcome.rawValue]
         if source.values[word] != nil || source.values["*"] != nil {
@@ -156,7 +165,11 @@ final class MappedTable {
         }
         if !source.isGuessed { hasStatuses = true }
         if !hasStatuses { hasStatuses = try words.showStatuses(in: column, at: row, cells) }
-        return hasStatuses ? StatusWords.meaning(of: word) : nil
+        guard hasStatuses else { return nil }
+        if let known = statusMeanings[word] { return known }
+        let meaning = StatusWords.meaning(of: word, isLive: options.isLive)
+        if statusMeanings.count < ColumnWords.mostWords { statusMeanings[word] = .some(meaning) }
+        return meaning
     }
 
     private func place(_ name: String) -> Int? {
@@ -201,6 +214,11 @@ final class MappedTable {
             if text != nil, row.type(column) == .json, role != .fields {
                 throw TableError("\(columns.header[column]) must be a string or a number")
             }
+        }
+        if let prefix = options.mapping.referencePrefix, role == .id || role == .reference, let name = text?.nonEmpty,
+            !PaymentRow.isClusterID(name.utf8), !options.placeholders.contains(name, in: .reference)
+        {
+            return prefix + name
         }
         return text?.nonEmpty ?? columns.sources[index].constant?.nonEmpty
     }
@@ -265,6 +283,13 @@ final class MappedTable {
     }
 
     func warn(_ text: String, _ row: TableRow) { warnings.add(text, line: row.line, at: reader.place(row.line)) }
+
+    /// - Parameter text: with the options that answer it either way.
+    func doubt(_ text: String) {
+        guard options.stopsAtDoubt else { return say("Warning:", text) }
+        if !doubts.contains(text) { doubts.append(text) }
+    }
+
     func skip(_ text: String, _ row: TableRow) { skip(text, line: row.line) }
     func skip(_ text: String, line: Int) { skipped.add(text, at: reader.place(line)) }
 

@@ -34,12 +34,21 @@ struct OwnColumns {
             || CardData.namesNumber(key.utf8)
     }
 
+    /// Whether a column is the customer's e-mail address for the features.
+    var hasEmail: Bool { kept.contains { SharedDetail(field: $0.name) == .email } }
+
+    private static func namesCustomersEmail(_ key: String) -> Bool {
+        key.contains("mail")
+            && key.wholeMatch(of: #/(buyer|customer|client|user|payer|shopper|guest|billing|receipt)?e?mail(address|adresse)?/#) != nil
+    }
+
     init(_ columns: TableColumns, _ options: ReadingOptions) {
         kept = columns.fields.sorted { $0.key < $1.key }.map { Column(name: $0, places: $1, isNamed: true) }
         var others: [Column] = []
         var names = Set(columns.fields.keys).union(options.mapping.constantFields.keys)
         names.formUnion(columns.header.compactMap(Self.fieldName))
         let isExport = columns.isExport
+        let lacksEmail = !(columns.header.compactMap(Self.name) + names).contains { SharedDetail(field: $0) == .email }
         let keepsOthers = options.keepsOtherColumns && !options.mapping.ignored.contains("*")
         for (place, title) in columns.header.enumerated() where !columns.fields.values.contains([place]) {
             let key = columns.keys[place]
@@ -73,6 +82,7 @@ struct OwnColumns {
                 continue
             }
             var name = declared ?? Self.name(for: title) ?? "column_\(place + 1)"
+            if declared == nil, lacksEmail, Self.namesCustomersEmail(key), !names.contains("email") { name = "email" }
             while !names.insert(name).inserted { name = "\(name.prefix(50))_\(place + 1)_\(names.count)" }
             let column = Column(name: name, places: [place], isNamed: false, onlyUnread: losesDetail ? nil : role)
             if declared == nil { others.append(column) } else { kept.append(column) }
@@ -89,7 +99,7 @@ struct OwnColumns {
     }
 
     /// "Card Last4" is card_last4. Nil if it has no Latin letter.
-    private static func name(for title: String) -> String? {
+    static func name(for title: String) -> String? {
         let plain = title.lowercased().decomposedStringWithCanonicalMapping.unicodeScalars
             .filter { $0.properties.generalCategory != .nonspacingMark }
         let words = String(plain).split { !$0.isASCII || !($0.isLetter || $0.isNumber) }

@@ -25,6 +25,8 @@ public struct PaymentRow: Sendable {
     /// A payment has at least the name.
     public var merchant, merchantID: String?
     public var reference, location, deviceID, ip, outcomeCode: String?
+    /// A text that is not certain enough to be stored as the reference, but that a live payment may have as its own.
+    public var possibleReference: String?
     /// See `ColumnRole.providerReference`.
     public var providerReference: String?
     /// The name of the payment in whose row a refund is, or the id that a provider gives its order.

@@ -3,6 +3,9 @@ import Tables
 
 extension PaymentTable {
     static let usualCurrency = "EUR"
+    /// These providers count minor units otherwise than ISO 4217.
+    private static let disputedAtStripe: [CurrencyTag] = ["ISK", "UGX", "MGA"].compactMap { CurrencyTag($0) }
+    private static let disputedAtAdyen: [CurrencyTag] = ["CLP", "CVE", "IDR", "ISK"].compactMap { CurrencyTag($0) }
 
     var negative: ColumnMapping.Negative? { table.options.mapping.negative ?? table.columns.provider?.mapping.negative }
 
@@ -102,10 +105,10 @@ extension PaymentTable {
         } else if given == nil {
             if exchange(&counts.lastRowWithoutCurrency, with: number) != number { counts.withoutCurrency += 1 }
             if let name = table.columns[.currency].map({ reader.header[$0] }) {
-                table.warn("\(name) has no value, so the amount is read as \(currency); --currency changes that", row)
+                table.doubt("\(name.shown) has no value in some rows, which would be read as \(currency); give --currency")
             }
         }
-        if amount.places >= 2 { counts.amounts.hasWrittenDecimals = true }
+        if amount.places >= 2 || !amount.unit.isEmpty { counts.amounts.hasWrittenDecimals = true }
         let places = hasMinorUnits ? 0 : Int(decimals)
         if amount.places > places {
             amount = amount.withoutFloatNoise(places: places)
@@ -124,7 +127,32 @@ extension PaymentTable {
                     ? "is no whole number of minor units"
                     : "must have at most \(decimals) decimals in \(currency), or --round")
         }
-        return (PaymentRow.Money(minorUnits: units, currency: currency, exponent: decimals), amount.isNegative)
+        let money = PaymentRow.Money(minorUnits: units, currency: currency, exponent: decimals)
+        do {
+            return (hasMinorUnits ? try inISOUnits(money) : money, amount.isNegative)
+        } catch {
+            throw refusal(error.reason)
+        }
+    }
+
+    /// For an amount that the table has in minor units.
+    private func inISOUnits(_ written: PaymentRow.Money) throws(TableError) -> PaymentRow.Money {
+        guard let digits = table.options.mapping.minorDigits[written.currency] else {
+            let disputed = table.columns.provider == nil ? Self.disputedAtStripe + Self.disputedAtAdyen : Self.disputedAtStripe
+            guard disputed.contains(written.currency) else { return written }
+            let code = written.currency.description
+            let doubt =
+                "providers disagree about the minor units of \(code). If 100 is one \(code), give "
+                + "--minor-digits \(code)=2, and if it is a hundred, --minor-digits \(code)=0"
+            guard table.options.stopsAtDoubt else { throw TableError("is in doubt: " + doubt) }
+            table.doubt(doubt)
+            return written
+        }
+        let number = DecimalNumber(units: written.minorUnits, decimals: digits)
+        guard let units = number.units(decimals: Int(written.exponent)) else {
+            throw TableError("is no whole number of \(written.currency)'s smallest unit")
+        }
+        return PaymentRow.Money(minorUnits: units, currency: written.currency, exponent: written.exponent)
     }
 
     private func findCurrency(_ code: String) throws(TableError) -> (CurrencyTag, UInt8) {

@@ -43,7 +43,7 @@ extension PaymentTable {
         (.currency, ["currency", "ccy"]), (.timeZone, ["timezone", "offset"]), (.country, ["country"]),
         (
             .kind,
-            ["refund", "revers", "debit", "credit", "drcr", "sollhaben", "direction", "livemode", "istest", "testmode"]
+            ["refund", "revers", "debit", "credit", "drcr", "sollhaben", "direction"]
         ),
         (.outcome, ["status", "declined", "approved", "success", "failed", "cancel", "void", "responsecode"]),
         (
@@ -120,10 +120,7 @@ extension PaymentTable {
                 "\(columns.header[time].shown) is read as the time of the payment. If \(name) is that, give "
                     + "--column occurred_at='\(name)'")
         }
-        if !has(.id), !has(.reference),
-            mentions("orderid", "orderno", "ordernr", "ordernum", "orderref", "invoiceid", "invoiceno", "invoicenum"),
-            !mentions("note")
-        {
+        if !has(.id), !has(.reference), Self.namesOrder(columns.keys[place]) {
             table.say(
                 "Warning:",
                 "no column is read as an id, so later labels can't name these payments. If \(name) is one, give "
@@ -133,12 +130,18 @@ extension PaymentTable {
             mentions("amount"),
             mentions("original", "foreign", "local", "transaction")
         {
-            table.say("Warning:", "if \(currency) belongs to \(name), give --column amount='\(name)'")
+            table.doubt(
+                "if \(currency) belongs to \(name), give --column amount='\(name)', and otherwise --column currency='\(currency)'")
         }
     }
 
+    static func namesOrder(_ key: String) -> Bool {
+        ["orderid", "orderno", "ordernr", "ordernum", "orderref", "invoiceid", "invoiceno", "invoicenum"]
+            .contains(where: key.contains) && !key.contains("note")
+    }
+
     /// Warns of columns without a role whose names or first values look like one that no column has.
-    func reportDoubts(_ row: TableRow) {
+    func reportHints(_ row: TableRow) {
         let columns = table.columns
         guard columns.provider == nil else { return }
         if isGuessed(.timeOfDay), let clock = columns[.timeOfDay], let date = columns[.occurredAt].map(row.text),
@@ -149,10 +152,11 @@ extension PaymentTable {
         if !has(.currency), let name = columns[.amount].map({ columns.header[$0] }),
             name.contains(where: \.isCurrencySymbol)
         {
-            table.say("Warning:", "the sign in \(name.shown) does not settle the currency; give --currency")
+            table.doubt("the sign in \(name.shown) does not settle the currency; give --currency")
         }
         let used = columns.used
         for place in columns.header.indices where !used.contains(place) && !columns.keys[place].hasPrefix("fields") {
+            guard !columns.keys[place].isEmpty || !row[place].isEmpty else { continue }
             var roles = Self.hints.filter { $1.contains { columns.keys[place].contains($0) } }.map(\.0)
             let text = row.text(place)
             reportRival(place, row)
@@ -187,7 +191,6 @@ extension PaymentTable {
         }
         reportUnit()
         for line in counts.amounts.lines { table.say("amounts", line) }
-        if !hasMinorUnits, let doubt = counts.amounts.doubt { table.say("Warning:", doubt) }
         for name in table.options.mapping.fieldValues.keys.sorted() where !own.kept.contains(where: { $0.name == name })
         {
             table.say("Warning:", "--value names fields.\(name), which no column gives")

@@ -9,12 +9,18 @@ extension PaymentTable {
         "modif", "update", "paid", "complet", "settle", "expir", "refund", "ship", "deliver",
     ]
 
-    func reportUnreadColumns(_ row: TableRow) {
+    /// Those without a role or a name from the mapping. A provider's layout knows its columns.
+    var unreadPlaces: [Int] {
         let columns = table.columns
-        guard columns.provider == nil, !table.isExact else { return }
+        guard columns.provider == nil, !table.options.isLive, !columns.isExport else { return [] }
         let used = columns.used
+        return columns.header.indices.filter { !used.contains($0) && !columns.keys[$0].hasPrefix("fields") }
+    }
+
+    func reportUnreadColumns(_ row: TableRow, at places: [Int]) {
+        let columns = table.columns
         let localTime = localTimeColumn(row)
-        for place in columns.header.indices where !used.contains(place) && !columns.keys[place].hasPrefix("fields") {
+        for place in places where !row[place].isEmpty {
             let name = columns.header[place].shown
             if !has(.ip), Self.beginsWithIPAddress(row.text(place)) {
                 table.say(
@@ -22,11 +28,11 @@ extension PaymentTable {
                     "\(name) holds IP addresses, and no feature reads them. If they are the customers', give "
                         + "--column ip='\(name)'")
             }
-            if !has(.outcome), Self.isDecline(row.cleaned(place)) {
+            if !own.hasEmail, columns.keys[place].contains("mail"), row[place].contains(UInt8(ascii: "@")) {
                 table.say(
                     "Warning:",
-                    "\(name) has words for declines, but every row counts as gone through. If it is the payment's "
-                        + "status, give --column outcome='\(name)'")
+                    "\(name) holds e-mail addresses, and no feature reads them. If they are the customers', give "
+                        + "--column fields.email='\(name)'")
             }
             if let localTime, holdsUniversalTime(place, row) {
                 table.say(
@@ -40,11 +46,6 @@ extension PaymentTable {
     /// Proxies write several addresses with commas, and PostgreSQL writes one with its prefix length.
     private static func beginsWithIPAddress(_ text: String) -> Bool {
         String(text.prefix { $0 != "," && $0 != "/" }).bareIPAddress != nil
-    }
-
-    /// A sentence about a failure is no status.
-    private static func isDecline(_ text: String) -> Bool {
-        text.utf8.count <= 30 && StatusWords.meaning(of: text.lowercased()) == "declined"
     }
 
     /// The column of the payment's time, unless its name, its value or an option gives the zone.

@@ -28,6 +28,10 @@ public final class PaymentTable {
     private var spelling: SpellingColumns?
     private(set) var decisions: ExportedDecisions?
     var counts = RowCounts()
+    private(set) var unreadValues = UnreadValues()
+    private var examinedPlaces: [Int] = []
+    /// An unread column whose name suggests an order's number.
+    private var orderColumn: Int?
     /// Most rows have the currency of the row before.
     var lastCurrency: (code: String, tag: CurrencyTag, decimals: UInt8)?
     private(set) var number = 0
@@ -53,6 +57,9 @@ public final class PaymentTable {
         own = OwnColumns(table.columns, table.options)
         if table.options.keepsSpelling { spelling = SpellingColumns(table.columns, format: table.reader.format) }
         decisions = ExportedDecisions(table.columns)
+        examinedPlaces = unreadPlaces
+        unreadValues.watch(doubtfulPlaces)
+        orderColumn = examinedPlaces.first { Self.namesOrder(table.columns.keys[$0]) }
         reportColumns()
     }
 
@@ -78,10 +85,11 @@ public final class PaymentTable {
             try checkShape(row)
             guard try table.takes(row) else { return }
             if counts.events == 0 {
-                reportDoubts(row)
+                reportHints(row)
                 try findUnit(row)
             }
-            if counts.events < Self.examinedRows { reportUnreadColumns(row) }
+            if counts.events < Self.examinedRows { reportUnreadColumns(row, at: examinedPlaces) }
+            unreadValues.add(row)
             let written = try payment(row)
             // An export has what its cluster took for real values.
             var cleaned = written
@@ -100,6 +108,7 @@ public final class PaymentTable {
         guard hasEnded else { return true }
         for note in notes { table.skip("a note or a total, without time, customer and merchant", line: note.line) }
         try reportRows()
+        try checkDoubts()
         return false
     }
 
@@ -164,7 +173,10 @@ public final class PaymentTable {
         payment.reference = value(
             .reference, row, "looks like words, not like an id (if it is one, name it with --column)"
         ) {
-            isGuessed(.reference) && !table.isExact && !reader.hasObjects && Self.looksLikeWords($0) ? nil : $0
+            isGuessed(.reference) && !table.isExact && !reader.hasObjects && Self.looksLikeWords($0) && !Self.hasSerialNumber($0) ? nil : $0
+        }
+        if payment.reference == nil, let column = table.columns[.reference] ?? orderColumn {
+            payment.possibleReference = try? table.text(row, column, isID: true)
         }
         (payment.merchantID, payment.merchant) = (text(.merchantID, row), text(.merchant, row))
         payment.location = text(.location, row)
@@ -225,6 +237,11 @@ public final class PaymentTable {
     /// "Rent" and "iPhone 13" do, "ch_aB" does not.
     private static func looksLikeWords(_ text: String) -> Bool {
         text.utf8.contains(0x20) || text.utf8.count < 13 && text.allSatisfy(\.isLetter)
+    }
+
+    /// As in "INV 2000".
+    private static func hasSerialNumber(_ text: String) -> Bool {
+        text.utf8.count { $0 == 0x20 } <= 2 && text.utf8.split { $0 &- 0x30 > 9 }.contains { $0.count >= 3 }
     }
 
     private func nameMerchant(_ payment: inout PaymentRow) {

@@ -12,8 +12,8 @@ public struct ReadingOptions: Sendable {
     public var skipsInvalid = false
     /// Rows are used before the rest is known, so the first problem ends the reading.
     public var isStreamed = false
-    /// Statuses beyond the usual ones are understood, or make their rows invalid: see `StatusWords`.
-    var readsStatusWords = true
+    /// A doubt about money or a payment's fate is an error, and not only a warning: see `PaymentTable+Doubts`.
+    public var stopsAtDoubt = false
     public var labels = Labels.ignored
     /// Columns without a role become own fields, and not only those that are declared.
     public var keepsOtherColumns = false

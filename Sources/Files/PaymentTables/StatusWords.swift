@@ -24,14 +24,16 @@ enum StatusWords {
     private static let qualifiers = ["refund", "payout", "dispute", "chargeback", "not", "nicht", "partial"]
 
     /// An outcome's name, an empty text for none, or `skip` for an order that nobody paid. Nil for an unknown word.
-    static func meaning(of word: String) -> String? {
+    ///
+    /// - Parameter isLive: an order that is not paid yet then waits for its decision, and has no outcome.
+    static func meaning(of word: String, isLive: Bool = false) -> String? {
         if let meaning = usual[word] { return meaning }
         // WooCommerce's database has a prefix.
         let key = String(word.trimmingPrefix("wc-").filter(\.isLetter))
         if let meaning = usual[key] { return meaning }
         if paid.contains(key) { return "authorised" }
         if undecided.contains(key) { return "" }
-        if unpaid.contains(key) { return ColumnMapping.skip }
+        if unpaid.contains(key) { return isLive ? "" : ColumnMapping.skip }
         guard !qualifiers.contains(where: { key.contains($0) }) else { return nil }
         let isDecline = declineStems.contains { key.contains($0) }
         let isAbandoned = abandonStems.contains { key.contains($0) }
@@ -42,7 +44,7 @@ enum StatusWords {
 
     /// Whether a column with these words says what became of payments. A subscription may be "active" or "cancelled" too.
     static func describePayments(_ words: Set<String>) -> Bool {
-        let meanings = words.map(meaning)
+        let meanings = words.map { meaning(of: $0) }
         return ["authorised", "declined", ""].contains(where: meanings.contains) || !meanings.contains(nil)
     }
 }

@@ -78,7 +78,7 @@ final class TableColumns {
         let step: Int64 = keys.contains("nameorig") ? 3_600_000_000 : 86_400_000_000
         microsecondsPerStep = ["step": step, "transactiondt": 1_000_000][key(.occurredAt) ?? ""]
         hasMinorUnits =
-            mapping.hasMinorUnits || provider?.mapping.hasMinorUnits == true
+            mapping.hasMinorUnits == true || provider?.mapping.hasMinorUnits == true
             || ["cents", "minor", "minorunits"].contains { key(.amount)?.hasSuffix($0) == true }
         hasNegativePayments = (mapping.negative ?? provider?.mapping.negative) == .payment
     }

@@ -101,9 +101,9 @@ struct ConfigurationSection {
         return value
     }
 
-    mutating func optionalString(_ key: String) throws -> String? {
+    mutating func optionalString(_ key: String, mayBeEmpty: Bool = false) throws -> String? {
         guard let value = take(key) else { return nil }
-        guard let text = try text(key, value), !text.isEmpty else {
+        guard let text = try text(key, value), mayBeEmpty || !text.isEmpty else {
             throw error(key, "must be a text that is not empty")
         }
         return text

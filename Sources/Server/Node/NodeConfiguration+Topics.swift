@@ -7,6 +7,11 @@ import Tables
 
 /// `kafka.topics`, and the same keys for `kafka.topic`. docs/integrate/kafka-mapping.md describes them.
 extension NodeConfiguration {
+    private struct Entry {
+        let source: TopicSource
+        let statesPrefix: Bool
+    }
+
     private static let maximumTopics = 16
 
     /// Call it when the outgoing topics are known.
@@ -40,7 +45,7 @@ extension NodeConfiguration {
     private static func sources(_ section: inout ConfigurationSection, topic: String, hasPayments: Bool) throws
         -> [TopicSource]
     {
-        var sources = try section.sections("topics") { entry in
+        var entries = try section.sections("topics") { entry in
             let name = try entry.string("name")
             guard KafkaTopicName.isValid(name) else {
                 throw entry.error("name", "must have 1 to 249 letters, digits, dots, _ and -")
@@ -49,10 +54,11 @@ extension NodeConfiguration {
             return try source(&entry, name: name, holds: holds ?? .payments)
         }
         let main = try source(&section, name: topic, holds: .payments)
-        let listed = sources.filter { $0.name == topic }
+        let listed = entries.map(\.source).filter { $0.name == topic }
         // The topic of payments keeps them when the list only takes its outcomes or labels out.
         let keepsPayments = !listed.isEmpty && listed.allSatisfy { $0.holds != .payments && !$0.filter.isEmpty }
-        if hasPayments || listed.isEmpty, main != TopicSource(name: topic) || keepsPayments { sources.append(main) }
+        if hasPayments || listed.isEmpty, main.source != TopicSource(name: topic) || keepsPayments { entries.append(main) }
+        let sources = try separatingTables(entries, topic: topic, section)
         for (index, source) in sources.enumerated()
         where source.filter.isEmpty && sources[(index + 1)...].contains(where: { $0.name == source.name }) {
             throw section.error(
@@ -62,7 +68,7 @@ extension NodeConfiguration {
     }
 
     private static func source(_ section: inout ConfigurationSection, name: String, holds: TopicSource.Content) throws
-        -> TopicSource
+        -> Entry
     {
         let mapping = try mapping(&section)
         var source: TopicSource
@@ -72,10 +78,9 @@ extension NodeConfiguration {
             throw section.error("mapping", error.reason)
         }
         source.root = try section.optionalString("root")
-        source.referencePrefix = try section.optionalString("reference_prefix") ?? ""
-        guard source.referencePrefix.wholeMatch(of: #/[!-~]{0,32}/#) != nil else {
-            throw section.error("reference_prefix", "must have at most 32 ASCII characters, without spaces")
-        }
+        let prefix = try section.optionalString("reference_prefix", mayBeEmpty: true) ?? source.mapping?.referencePrefix
+        if let fault = prefix.flatMap(ColumnMapping.fault(ofReferencePrefix:)) { throw section.error("reference_prefix", fault) }
+        source.referencePrefix = prefix ?? ""
         try section.optionalSection("filter") { filter in
             for key in filter.keys { source.filter[key] = try filter.strings(key) }
         }
@@ -87,7 +92,38 @@ extension NodeConfiguration {
                 source.decimals[key] = try decimals.integer(key, in: 0...38)
             }
         }
-        return source
+        return Entry(source: source, statesPrefix: prefix != nil)
+    }
+
+    /// Tables count their ids on their own. So if several topics have mapped payments, the references of each but `topic`
+    /// begin with its name, unless its entries state a prefix.
+    private static func separatingTables(_ entries: [Entry], topic: String, _ section: ConfigurationSection) throws
+        -> [TopicSource]
+    {
+        let payments = entries.filter { $0.source.holds == .payments }
+        let tables = Set(payments.filter { $0.source.mapping != nil }.map(\.source.name))
+        guard tables.count > 1 else { return entries.map(\.source) }
+        func prefix(of entry: Entry) -> String {
+            let name = entry.source.name
+            return entry.statesPrefix || name == topic || !tables.contains(name) ? entry.source.referencePrefix : name + ":"
+        }
+        return try entries.map { entry in
+            var source = entry.source
+            let own = payments.filter { $0.source.name == source.name }
+            let choices = Set((own.isEmpty ? payments : own).map(prefix))
+            if source.holds == .payments || entry.statesPrefix {
+                source.referencePrefix = prefix(of: entry)
+            } else if let only = choices.first, choices.count == 1 {
+                source.referencePrefix = only
+            } else {
+                let listed = choices.sorted().map { "\"\($0)\"" }.joined(separator: " or ")
+                throw section.error(
+                    "topics",
+                    "has payments of several tables. Say which of them the \(source.holds.rawValue) in \(source.name) name: "
+                        + "give that entry the reference_prefix \(listed)")
+            }
+            return source
+        }
     }
 
     /// The text of a mapping, which stands in place or in a file.

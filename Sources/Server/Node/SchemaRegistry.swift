@@ -3,17 +3,20 @@ import Foundation
 import HTTPSClient
 import KafkaIngest
 import NIOCore
-import NIOSSL
 
 /// Asks a registry with Confluent's API for the schema of an id, and for the schemas that it refers to.
 struct SchemaRegistry: Sendable {
     private struct Answer: Decodable {
-        struct Reference: Decodable, Hashable {
+        struct Reference: Decodable {
+            /// Of the type that it defines.
+            let name: String
             let subject: String
             let version: Int
         }
 
         let schema: String
+        /// It begins with its context, as in `:.eu:orders-value`, unless that is the default.
+        let subject: String?
         /// Nil for Avro.
         let schemaType: String?
         let references: [Reference]?
@@ -54,21 +57,21 @@ struct SchemaRegistry: Sendable {
         }
         let authority = try section.optionalString("authority")
         do {
-            client = try authority.map { try HTTPSClient(authorityPath: $0) } ?? HTTPSClient(.makeClientConfiguration())
+            client = try authority.map { try HTTPSClient(authorityPath: $0) } ?? HTTPSClient()
         } catch {
             throw section.error("authority", "\(error)")
         }
     }
 
-    func schema(_ id: Int) async throws -> SchemaCatalog.Entry {
+    func schema(_ id: SchemaName) async throws -> SchemaCatalog.Entry {
         do {
-            let answer = try await get("/schemas/ids/\(id)")
+            let answer = try await get(id)
             switch answer.schemaType ?? "AVRO" {
             case "AVRO": break
             case "JSON": return .json
             case let other: return .unread(format: other, id: id)
             }
-            var seen: Set<Answer.Reference> = []
+            var seen: Set<String> = []
             return .avro(try AvroSchema(answer.schema, references: try await references(of: answer, &seen)))
         } catch let refusal as Refusal {
             return .unreadable(RecordFault(.unknownSchema, "the registry can't give schema \(id): \(refusal.reason)"))
@@ -77,14 +80,26 @@ struct SchemaRegistry: Sendable {
         }
     }
 
-    /// Each comes after those that it uses.
-    private func references(of answer: Answer, _ seen: inout Set<Answer.Reference>) async throws -> [String] {
+    private func get(_ name: SchemaName) async throws -> Answer {
+        guard case .number = name.id else { return try await get("/schemas/guids/\(name)") }
+        do {
+            return try await get("/schemas/ids/\(name)?subject=\(HTTPSRequest.escaped(name.subject))")
+        } catch is Refusal {
+            // A producer may name subjects after its records. Confluent's registry then answers as for no subject, but not
+            // every other one.
+            return try await get("/schemas/ids/\(name)")
+        }
+    }
+
+    /// Of several references with one name the first counts, as for Confluent's clients.
+    private func references(of answer: Answer, _ seen: inout Set<String>) async throws -> [String] {
         var texts: [String] = []
-        for reference in answer.references ?? [] where seen.insert(reference).inserted {
+        let context = answer.subject?.prefixMatch(of: #/:\.[^:]*:/#).map { String($0.output) } ?? ""
+        for reference in answer.references ?? [] where seen.insert(reference.name).inserted {
             guard seen.count <= Self.maximumReferences else {
                 throw Refusal(reason: "it refers to more than \(Self.maximumReferences) others")
             }
-            let subject = HTTPSRequest.escaped(reference.subject)
+            let subject = HTTPSRequest.escaped((reference.subject.hasPrefix(":.") ? "" : context) + reference.subject)
             let used = try await get("/subjects/\(subject)/versions/\(reference.version)?deleted=true")
             texts += try await references(of: used, &seen) + [used.schema]
         }

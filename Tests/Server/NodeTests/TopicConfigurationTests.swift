@@ -52,6 +52,19 @@ import Testing
         #expect(try NodeConfiguration.readKafkaSources(path: path, topic: "orders").sources.last?.root == "data")
     }
 
+    @Test func `keep the ids of several tables apart`() throws {
+        let table = "mapping: { columns: { user_id: customer } }"
+        func prefixes(_ entries: String) throws -> [String] {
+            try load("\(table), topics: [\(entries)]").sources.map(\.referencePrefix)
+        }
+        let payouts = "{ name: payouts, holds: outcomes, filter: { op: u } }, { name: payouts, \(table) }"
+        #expect(try prefixes(payouts) == ["payouts:", "payouts:", ""])
+        #expect(try prefixes("{ name: payouts, reference_prefix: \"\", \(table) }, { name: d, holds: labels }") == ["", "", ""])
+        #expect(try prefixes(payouts + ", { name: d, holds: labels, reference_prefix: \"\" }")[2] == "")
+        let error = #expect(throws: ConfigurationError.self) { try prefixes(payouts + ", { name: d, holds: labels }") }
+        #expect("\(error as Any)".contains("reference_prefix"))
+    }
+
     @Test(arguments: [
         ("topics: orders", "kafka.topics: must be a list"),
         ("topics: [{ name: a/b }]", "kafka.topics.1.name: must have"),

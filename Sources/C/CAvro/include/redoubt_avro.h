@@ -20,7 +20,6 @@ typedef enum {
 redoubt_avro_result redoubt_avro_read(avro_value_iface_t *type, const void *bytes, size_t count, avro_value_t *value);
 
 void redoubt_avro_release_class(avro_value_iface_t *type);
-avro_type_t redoubt_avro_type(avro_schema_t schema);
 
 // The library has these as macros. Each is for values of its own types only.
 

@@ -83,8 +83,14 @@ package struct TableOptions: ParsableArguments {
     @Option(help: ArgumentHelp("The currency of rows without one, ISO 4217.", valueName: "code"))
     var currency = ShownDefault("EUR")
 
-    @Flag(help: "Amounts are in minor units: 1250 is 12.50 dollars.")
-    var minorUnits = false
+    @Flag(inversion: .prefixedNo, help: "Whether amounts are in minor units: 1250 is 12.50 dollars.")
+    var minorUnits: Bool?
+
+    @Option(help: ArgumentHelp("The decimals of a currency's minor units, as in ISK=2.", valueName: "code=digits"))
+    var minorDigits: [String] = []
+
+    @Option(help: ArgumentHelp("Goes before each id, for a table that has the ids of another.", valueName: "text"))
+    var referencePrefix: String?
 
     @Flag(help: "Round amounts that have more decimals than their currency.")
     var round = false
@@ -125,7 +131,12 @@ package struct TableOptions: ParsableArguments {
         if let timeZone { mapping.forms.zone = try LocalZone(name: timeZone) }
         mapping.forms.dateOrder = dateFormat ?? mapping.forms.dateOrder
         mapping.forms.decimalMark = decimal ?? mapping.forms.decimalMark
-        (mapping.hasMinorUnits, mapping.negative) = (minorUnits || mapping.hasMinorUnits, negative ?? mapping.negative)
+        mapping.hasMinorUnits = minorUnits ?? mapping.hasMinorUnits
+        mapping.negative = negative ?? mapping.negative
+        for text in minorDigits {
+            try mapping.set(minorDigits: String(text.drop { $0 != "=" }.dropFirst()), of: String(text.prefix { $0 != "=" }))
+        }
+        if let referencePrefix { try mapping.set(referencePrefix: referencePrefix) }
         mapping.firstMicroseconds = firstDay.given.flatMap { WrittenTime.read($0) } ?? mapping.firstMicroseconds
         mapping.rounds = round || mapping.rounds
         mapping.file = file.over(mapping.file)

@@ -37,10 +37,6 @@ extension ProviderLayout {
         guard ["", name].contains(cell("object")) else {
             throw TableError("object '\(cell("object").shown)' is no \(name)")
         }
-        let currency = cell("currency").uppercased()
-        guard ["ISK", "UGX", "MGA"].contains(currency) else { return }
-        throw TableError(
-            "Stripe's API does not use the minor unit of ISO 4217 for \(currency); export from the Dashboard")
     }
 
     private static func card(_ name: String) -> [String] {

@@ -73,7 +73,7 @@ public final class MappedRecords {
         try table.reader.next { row throws(TableError) in
             _ = try table.begin(row)
             guard try table.takes(row) else { return }
-            if let labels { found = .label(try labels.label(row)) } else { found = .outcome(try outcome(row)) }
+            found = if let labels { .label(try labels.label(row)) } else { try outcome(row).map(Row.outcome) }
         }
         return found
     }
@@ -90,7 +90,8 @@ public final class MappedRecords {
         return found
     }
 
-    private func outcome(_ row: TableRow) throws(TableError) -> OutcomeRow {
+    /// Nil for a status that says nothing yet, such as `pending`.
+    private func outcome(_ row: TableRow) throws(TableError) -> OutcomeRow? {
         let id = try table.text(.id, row)
         let reference = try table.text(.reference, row)
         let providerReference = try table.text(.providerReference, row)
@@ -98,7 +99,10 @@ public final class MappedRecords {
         guard let name = table.isExact ? id : reference ?? id ?? providerReference else {
             throw TableError("transaction_id is required, or reference")
         }
-        guard let word = try table.text(.outcome, row) else { throw TableError("outcome is required") }
+        guard let word = try table.text(.outcome, row) else {
+            guard table.column(.outcome, row) == nil else { return nil }
+            throw TableError("outcome is required")
+        }
         guard let outcome = PaymentOutcome(name: word.lowercased()) else {
             throw TableError(
                 "\(table.describe(.outcome, row)) must be authorised or declined; say under values what it means")
@@ -116,6 +120,7 @@ public final class MappedRecords {
         var text = reason
         text.replace(#/--value (\w+):(\w+)=(\w+)/#) { "values: {\($0.1): {\($0.2): \($0.3)}}" }
         text.replace(#/--constant (\w+)=(\w+)/#) { "constants: {\($0.1): \($0.2)}" }
+        text.replace(#/--minor-digits (\w+)=(\d)/#) { "minor_digits: {\($0.1): \($0.2)}" }
         text.replace(#/--(negative|decimal|date-format) /#) { "\($0.1.replacing("-", with: "_")): " }
         text.replace(#/--(currency|round|time-zone)/#) { "the mapping's \($0.1.replacing("-", with: "_"))" }
         return text

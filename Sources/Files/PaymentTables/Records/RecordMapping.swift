@@ -33,6 +33,8 @@ public struct RecordMapping: Sendable, Equatable {
     public let keys: [String]
     /// The keys that the file names.
     public let namedKeys: [String]
+    /// The topic's source applies it, also to events in the API's form.
+    public let referencePrefix: String?
     let options: ReadingOptions
     private let yaml: String?
 
@@ -41,6 +43,7 @@ public struct RecordMapping: Sendable, Equatable {
         var mapping = ColumnMapping()
         if let yaml { mapping = try ColumnMapping(yaml: yaml) }
         if content == .payments { try Self.checkPayments(mapping) }
+        referencePrefix = mapping.referencePrefix.take()
         var roles = content.roles
         // A file that serves payments too names their time, which is not the outcome's.
         if content == .outcomes, mapping.columns[.userID] != nil || mapping.constants[.userID] != nil {
@@ -68,8 +71,6 @@ public struct RecordMapping: Sendable, Equatable {
         options.mapping = mapping
         options.recognisesProviders = false
         options.isStreamed = true
-        // A record's status may change later, and only the mapping may filter it out.
-        options.readsStatusWords = false
         options.keepsPlaceholders = true
         options.isLive = true
         self.options = options
@@ -90,6 +91,12 @@ public struct RecordMapping: Sendable, Equatable {
     /// These have the ids of a payment, its customer, its device and its merchant.
     public var idKeys: [String] {
         paymentKeys + [ColumnRole.userID, .deviceID, .merchantID].flatMap { options.mapping.columns[$0] ?? [] }
+    }
+
+    public var amountKeys: [String] { options.mapping.columns[.amount] ?? [] }
+
+    public var timeKeys: [String] {
+        [ColumnRole.occurredAt, .timeOfDay, .labelledAt].flatMap { options.mapping.columns[$0] ?? [] }
     }
 
     /// The keys that have the provider's id.

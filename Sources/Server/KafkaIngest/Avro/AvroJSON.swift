@@ -6,13 +6,12 @@ import Foundation
 struct AvroJSON {
     /// The key with a record's name, which a filter may ask about.
     static let typeKey = "$type"
-    static let tooDeep = RecordFault(.tooLarge, "an Avro value may be nested \(maximumDepth) levels deep")
+    /// Of the text that stands for bytes whose meaning is not known.
+    static let endOfUnread = ", which is not read)"
+    /// Deeper parts are written as null.
     private static let maximumDepth = 32
     /// A byte of Avro may stand for a long name.
     private static let maximumBytes = 8 * AvroSchema.maximumBytes
-    /// The years 1 to 9999. Other times stay numbers, such as the infinity of PostgreSQL.
-    private static let writableSeconds: Range<Int64> = -62_135_596_800..<253_402_300_800
-    private static let secondsInDay: Int64 = 86_400
 
     private let types: [AvroTypes.Kind]
     /// Empty unless records are to show their names.
@@ -25,9 +24,9 @@ struct AvroJSON {
         bytes.reserveCapacity(capacity)
     }
 
-    /// - Parameter mayVary: a record of another type could stand here.
+    /// - Parameter mayVary: it is the whole value or a branch of a union.
     mutating func write(_ value: avro_value_t, _ type: Int, depth: Int, mayVary: Bool = false) throws(RecordFault) {
-        guard depth <= Self.maximumDepth else { throw Self.tooDeep }
+        guard depth <= Self.maximumDepth else { return write("null") }
         guard bytes.count <= Self.maximumBytes else {
             throw RecordFault(.tooLarge, "an Avro value may have \(Self.maximumBytes) bytes as JSON")
         }
@@ -66,17 +65,17 @@ struct AvroJSON {
         case .union(let branches):
             var index: Int32 = 0
             let branch = redoubt_avro_branch(value, &index)
-            let hasChoice = !names.isEmpty && branches.count { names[$0] != nil } > 1
-            try write(branch, branches[Int(index)], depth: depth, mayVary: mayVary || hasChoice)
+            try write(branch, branches[Int(index)], depth: depth, mayVary: true)
         case .decimal(let scale): write(decimal: Self.content(of: value), scale: scale)
         case .variableDecimal:
             let scale = redoubt_avro_integer(redoubt_avro_child(value, 0, nil))
             write(decimal: Self.content(of: redoubt_avro_child(value, 1, nil)), scale: Int(scale))
         case .uuid: write(uuid: Self.content(of: value))
-        case .date: write(date: redoubt_avro_integer(value))
-        case .time(let units): write(timeOfDay: redoubt_avro_integer(value), unitsInSecond: units)
-        case .timestamp(let units, let hasZone):
-            write(timestamp: redoubt_avro_integer(value), unitsInSecond: units, hasZone: hasZone)
+        case .bigDecimal: write(bigDecimal: Self.content(of: value))
+        case .unread(let reason): write(unread: reason)
+        case .time(let time):
+            let count = redoubt_avro_integer(value)
+            if let text = time.text(count) { write(quoted: text) } else { write(String(count)) }
         }
     }
 
@@ -133,44 +132,27 @@ struct AvroJSON {
         write(quoted: UUID(uuid: content.loadUnaligned(as: uuid_t.self)).uuidString.lowercased())
     }
 
-    /// One that is too long is a fault only if a mapping reads it.
     private mutating func write(decimal content: UnsafeRawBufferPointer, scale: Int) {
         let sign: Int128 = content.first ?? 0 < 0x80 ? 0 : -1
         let unscaled = content.reduce(sign) { $0 << 8 | Int128($1) }
-        guard content.count <= 16, let text = ConnectDecimals.text(unscaled, scale: scale) else {
-            return write(base64: content)
+        guard content.count <= 16, let text = ConnectTypes.text(unscaled, scale: scale) else {
+            return write(unread: "a long decimal")
         }
         write(text)
     }
 
-    // MARK: Times
-
-    /// Nil outside `writableSeconds`.
-    private static func text(_ count: Int64, unitsInSecond units: Int64) -> String? {
-        guard writableSeconds.contains(count / units) else { return nil }
-        let microseconds = units > 1_000_000 ? count / (units / 1_000_000) : count * (1_000_000 / units)
-        guard microseconds < 0 else { return RFC3339.text(microseconds) }
-        // That begins at 1970, but a date of birth may be earlier. The calendar repeats after 400 years of 146,097 days.
-        let later = RFC3339.text(microseconds + 5 * 146_097 * secondsInDay * 1_000_000)
-        return String(format: "%04ld", Int(later.prefix(4))! - 5 * 400) + later.dropFirst(4)
+    /// The bytes hold Avro's own encoding of the unscaled number's bytes, and then of the scale. Both are small.
+    private mutating func write(bigDecimal content: UnsafeRawBufferPointer) {
+        guard let length = content.first, let scale = content.last, length < 0x80, scale < 0x80,
+            content.count == Int(length) / 2 + 2
+        else { return write(unread: "a long decimal") }
+        let digits = UnsafeRawBufferPointer(rebasing: content.dropFirst().dropLast())
+        write(decimal: digits, scale: Int(scale >> 1) ^ -Int(scale & 1))
     }
 
-    private mutating func write(timestamp count: Int64, unitsInSecond units: Int64, hasZone: Bool) {
-        guard let text = Self.text(count, unitsInSecond: units) else { return write(String(count)) }
-        write(quoted: text.dropLast(hasZone ? 0 : 1))
-    }
-
-    private mutating func write(date days: Int64) {
-        guard let text = Self.text(Int64(Int32(clamping: days)) * Self.secondsInDay, unitsInSecond: 1) else {
-            return write(String(days))
-        }
-        write(quoted: text.prefix { $0 != "T" })
-    }
-
-    private mutating func write(timeOfDay count: Int64, unitsInSecond units: Int64) {
-        guard 0..<Self.secondsInDay * units ~= count, let text = Self.text(count, unitsInSecond: units) else {
-            return write(String(count))
-        }
-        write(quoted: text.trimmingPrefix("1970-01-01T").dropLast())
+    /// A fault only if a mapping needs its value. The brackets keep it from being a number, or base64.
+    private mutating func write(unread reason: String) {
+        var text = "(" + reason + Self.endOfUnread
+        text.withUTF8 { write(string: UnsafeRawBufferPointer($0)) }
     }
 }

@@ -16,18 +16,19 @@ public final class AvroSchema: @unchecked Sendable {
     private let valueClass: UnsafeMutablePointer<avro_value_iface_t>
     private let types: AvroTypes
 
-    /// - Parameter references: schemas whose named types it uses, each after those that it uses itself.
+    /// - Parameter references: schemas whose named types it uses.
     public init(_ text: String, references: [String] = []) throws(Unusable) {
         let texts = references + [text]
         guard texts.reduce(0, { $0 + $1.utf8.count }) <= Self.maximumBytes else {
             throw Unusable(description: "it has more than \(Self.maximumBytes) bytes")
         }
-        // The library reads one schema at a time, so all become the fields of one. A value is read into the last.
-        let fields = texts.enumerated().map { #"{"name":"part\#($0)","type":\#($1)}"# }.joined(separator: ",")
-        let whole = #"{"type":"record","name":"RedoubtParts","fields":[\#(fields)]}"#
-        guard let json = try? JSONSerialization.jsonObject(with: Data(whole.utf8)) else {
-            throw Unusable(description: "it is not JSON")
+        let declarations = texts.compactMap(AvroDeclaration.read)
+        guard declarations.count == texts.count, let root = declarations.last else {
+            throw Unusable(description: "it is not JSON, or a type in it lacks a required key")
         }
+        types = try AvroTypes(root, references: declarations.dropLast())
+        // The library reads no schema that is a mere name, such as "string".
+        let whole = #"{"type":"record","name":"whole","fields":[{"name":"value","type":\#(types.skeleton)}]}"#
         Self.library.lock()
         defer { Self.library.unlock() }
         var schema: avro_schema_t?
@@ -40,7 +41,6 @@ public final class AvroSchema: @unchecked Sendable {
         }
         parsed = schema
         valueClass = made
-        types = AvroTypes(lastFieldOf: schema, json)
     }
 
     deinit {
@@ -60,9 +60,9 @@ public final class AvroSchema: @unchecked Sendable {
         switch redoubt_avro_read(valueClass, bytes.baseAddress, bytes.count, &value) {
         case REDOUBT_AVRO_READ:
             var json = AvroJSON(types, showsTypes: showsTypes, capacity: 4 * bytes.count + 64)
-            try json.write(value, types.root, depth: 0, mayVary: true)
+            try json.write(value, 0, depth: 0, mayVary: true)
             return json.bytes
-        case REDOUBT_AVRO_TOO_DEEP: throw AvroJSON.tooDeep
+        case REDOUBT_AVRO_TOO_DEEP: throw RecordFault(.tooLarge, "an Avro value is nested too deeply")
         case REDOUBT_AVRO_TOO_LARGE: throw Self.misfit("its lengths and counts need more than 16 MiB")
         case REDOUBT_AVRO_BYTES_LEFT: throw Self.misfit("bytes are left over")
         default:

@@ -1,8 +1,9 @@
 import Basics
-import CAvro
-import Foundation
 
-/// The types of a schema with their meanings. libavro resolves names, but drops `logicalType` and what Kafka Connect adds.
+/// The types of a schema with their meanings, and its skeleton for libavro.
+///
+/// libavro refuses much that registries accept, such as a default with U+0000 or a name with an umlaut, and drops logical
+/// types. So it gets only what decides the bytes of a value, under numbered names.
 struct AvroTypes {
     /// Other types are named by their indexes in `all`, because a type may contain itself.
     enum Kind {
@@ -16,94 +17,150 @@ struct AvroTypes {
         case decimal(scale: Int)
         /// Debezium's record of `scale` and `value`.
         case variableDecimal
-        case uuid, date
-        case time(unitsInSecond: Int64)
-        case timestamp(unitsInSecond: Int64, hasZone: Bool)
+        /// Avro's bytes that have their own scale.
+        case bigDecimal
+        case uuid
+        case time(EpochTime)
+        /// Bytes whose meaning is not known, with the reason. They must not pass for a decimal in base64.
+        case unread(String)
     }
+
+    private struct Definition {
+        let declaration: AvroDeclaration
+        let fullName: String
+
+        var namespace: String { fullName.lastIndex(of: ".").map { String(fullName[..<$0]) } ?? "" }
+    }
+
+    private static let primitives: [String: Kind] = [
+        "null": .null, "boolean": .boolean, "int": .integer, "long": .integer, "float": .float, "double": .double,
+        "string": .string, "bytes": .bytes,
+    ]
+    /// Names may chain types deeper than the text nests them.
+    private static let maximumDepth = 200
 
     private(set) var all: [Kind] = []
     /// The full name of each record type, as JSON.
     private(set) var names: [Int: [UInt8]] = [:]
-    private(set) var root = 0
-    private var indexes: [avro_schema_t: Int] = [:]
+    /// A schema of the type with the index 0.
+    private(set) var skeleton = ""
+    private var definitions: [String: Definition] = [:]
+    private var records: [ObjectIdentifier: Int] = [:]
 
-    /// - Parameter json: what the library has made `record` of.
-    init(lastFieldOf record: avro_schema_t, _ json: Any) {
-        if case .record(let fields) = kind(of: record, json), let last = fields.last { root = last.type }
+    /// - Parameter references: of two types with one name, the first counts.
+    init(_ root: AvroDeclaration, references: [AvroDeclaration]) throws(AvroSchema.Unusable) {
+        for declaration in references + [root] { define(declaration, in: "") }
+        _ = try add(root, in: "", depth: 0)
     }
 
-    private mutating func add(_ schema: avro_schema_t, _ json: Any?) -> Int {
-        // A name comes after its definition has begun.
-        if redoubt_avro_type(schema) == AVRO_LINK, let known = indexes[avro_schema_link_target(schema)] { return known }
-        let index = all.count
-        indexes[schema] = index
-        all.append(.null)
-        let kind = kind(of: schema, json)
-        all[index] = kind
-        if case .record = kind {
-            let parts = [avro_schema_namespace(schema), avro_schema_name(schema)].compactMap(\.self)
-            names[index] = Self.quoted(parts.map { String(cString: $0) }.joined(separator: "."))
+    private static func definition(of declaration: AvroDeclaration, in namespace: String) -> Definition? {
+        declaration.name.map { Definition(declaration: declaration, fullName: fullName($0, in: declaration.namespace ?? namespace)) }
+    }
+
+    private static func fullName(_ name: String, in namespace: String) -> String {
+        namespace.isEmpty || name.contains(".") ? String(name.trimmingPrefix(".")) : "\(namespace).\(name)"
+    }
+
+    private mutating func define(_ declaration: AvroDeclaration, in namespace: String) {
+        let own = Self.definition(of: declaration, in: namespace)
+        if let own, definitions[own.fullName] == nil { definitions[own.fullName] = own }
+        for part in declaration.parts + declaration.fields.map(\.type) { define(part, in: own?.namespace ?? namespace) }
+    }
+
+    /// Also writes the type's skeleton.
+    private mutating func add(_ declaration: AvroDeclaration, in namespace: String, depth: Int) throws(AvroSchema.Unusable) -> Int {
+        guard depth <= Self.maximumDepth else {
+            throw AvroSchema.Unusable(description: "its types are nested more than \(Self.maximumDepth) levels deep")
         }
+        if let known = records[ObjectIdentifier(declaration)] {
+            skeleton += #""t\#(known)""#
+            return known
+        }
+        let type = declaration.type
+        guard declaration.name != nil || !declaration.parts.isEmpty || type.isEmpty || Self.primitives[type] != nil else {
+            guard let named = definitions[Self.fullName(type, in: namespace)] ?? definitions[type] else {
+                throw AvroSchema.Unusable(description: "it uses the type \(type.prefix(100)), which it does not define")
+            }
+            return try add(named.declaration, in: named.namespace, depth: depth)
+        }
+        let index = all.count
+        all.append(.null)
+        let kind = try kind(of: declaration, at: index, in: namespace, depth: depth + 1)
+        all[index] = kind
         return index
     }
 
-    private mutating func kind(of schema: avro_schema_t, _ json: Any?) -> Kind {
-        let notes = json as? [String: Any] ?? [:]
-        let meanings = ["logicalType", "connect.name"].compactMap { notes[$0] as? String }
-        switch redoubt_avro_type(schema) {
-        case AVRO_BOOLEAN: return .boolean
-        case AVRO_INT32, AVRO_INT64: return meanings.compactMap(Self.time).first ?? .integer
-        case AVRO_FLOAT: return .float
-        case AVRO_DOUBLE: return .double
-        case AVRO_STRING: return .string
-        case AVRO_BYTES, AVRO_FIXED:
-            if meanings.contains("uuid") { return .uuid }
-            guard meanings.contains("decimal") || meanings.contains("org.apache.kafka.connect.data.Decimal") else {
-                return .bytes
+    private mutating func kind(
+        of declaration: AvroDeclaration, at index: Int, in namespace: String, depth: Int
+    ) throws(AvroSchema.Unusable) -> Kind {
+        switch declaration.type {
+        case "record", "error": return try record(declaration, at: index, in: namespace, depth: depth)
+        case "enum":
+            skeleton += #""int""#
+            return .symbols(declaration.symbols.map(Self.quoted))
+        case "array", "map":
+            let isMap = declaration.type == "map"
+            skeleton += isMap ? #"{"type":"map","values":"# : #"{"type":"array","items":"#
+            let element = try add(declaration.parts[0], in: namespace, depth: depth)
+            skeleton += "}"
+            return isMap ? .map(element) : .array(element)
+        case "" where !declaration.parts.isEmpty:
+            var branches: [Int] = []
+            for branch in declaration.parts {
+                skeleton += branches.isEmpty ? "[" : ","
+                branches.append(try add(branch, in: namespace, depth: depth))
             }
-            let parameter = (notes["connect.parameters"] as? [String: Any])?["scale"] as? String
-            return .decimal(scale: notes["scale"] as? Int ?? parameter.flatMap { Int($0) } ?? 0)
-        case AVRO_ENUM: return .symbols((notes["symbols"] as? [String] ?? []).map(Self.quoted))
-        case AVRO_ARRAY: return .array(add(avro_schema_array_items(schema), notes["items"]))
-        case AVRO_MAP: return .map(add(avro_schema_map_values(schema), notes["values"]))
-        case AVRO_UNION:
-            return .union(zip(json as? [Any] ?? [], Int32(0)...).map { add(avro_schema_union_branch(schema, $1), $0) })
-        case AVRO_RECORD:
-            let fields = zip(notes["fields"] as? [[String: Any]] ?? [], Int32(0)...).map { field, index in
-                (
-                    name: Self.quoted(field["name"] as? String ?? ""),
-                    type: add(avro_schema_record_field_get_by_index(schema, index), field["type"])
-                )
-            }
-            if meanings.contains("io.debezium.data.VariableScaleDecimal"), fields.count == 2,
-                case (.integer, .bytes) = (all[fields[0].type], all[fields[1].type])
-            {
-                return .variableDecimal
-            }
-            return .record(fields)
-        default: return .null
+            skeleton += "]"
+            return .union(branches)
+        case "fixed" where declaration.size != 0:
+            skeleton += #"{"type":"fixed","name":"t\#(index)","size":\#(declaration.size)}"#
+            return Self.meaning(ofBytes: declaration)
+        // No bytes, and a union without branches.
+        case "fixed", "":
+            skeleton += #""null""#
+            return .null
+        default:
+            skeleton += #""\#(declaration.type)""#
+            if declaration.type == "bytes" { return Self.meaning(ofBytes: declaration) }
+            let meanings = [declaration.connectName, declaration.logicalType].compactMap(\.self)
+            let time = ["int", "long"].contains(declaration.type) ? meanings.lazy.compactMap(EpochTime.init).first : nil
+            return time.map(Kind.time) ?? Self.primitives[declaration.type] ?? .null
         }
     }
 
-    private static func time(_ meaning: String) -> Kind? {
-        let (milli, micro, nano): (Int64, Int64, Int64) = (1_000, 1_000_000, 1_000_000_000)
-        let name = meaning.trimmingPrefix("io.debezium.time.").trimmingPrefix("org.apache.kafka.connect.data.")
-        return switch name {
-        case "date", "Date": .date
-        case "time-millis", "Time": .time(unitsInSecond: milli)
-        case "time-micros", "MicroTime": .time(unitsInSecond: micro)
-        case "NanoTime": .time(unitsInSecond: nano)
-        case "timestamp-millis", "Timestamp": .timestamp(unitsInSecond: milli, hasZone: true)
-        case "timestamp-micros", "MicroTimestamp": .timestamp(unitsInSecond: micro, hasZone: true)
-        case "timestamp-nanos", "NanoTimestamp": .timestamp(unitsInSecond: nano, hasZone: true)
-        case "local-timestamp-millis": .timestamp(unitsInSecond: milli, hasZone: false)
-        case "local-timestamp-micros": .timestamp(unitsInSecond: micro, hasZone: false)
-        case "local-timestamp-nanos": .timestamp(unitsInSecond: nano, hasZone: false)
-        default: nil
+    private mutating func record(
+        _ declaration: AvroDeclaration, at index: Int, in namespace: String, depth: Int
+    ) throws(AvroSchema.Unusable) -> Kind {
+        let own = Self.definition(of: declaration, in: namespace)
+        records[ObjectIdentifier(declaration)] = index
+        names[index] = Self.quoted(own?.fullName ?? "")
+        skeleton += #"{"type":"record","name":"t\#(index)","fields":["#
+        var fields: [(name: [UInt8], type: Int)] = []
+        for field in declaration.fields {
+            skeleton += (fields.isEmpty ? "" : ",") + #"{"name":"f\#(fields.count)","type":"#
+            fields.append((Self.quoted(field.name), try add(field.type, in: own?.namespace ?? "", depth: depth)))
+            skeleton += "}"
+        }
+        // libavro can't make an array of records without fields.
+        skeleton += fields.isEmpty ? #"{"name":"none","type":"null"}]}"# : "]}"
+        guard declaration.connectName == "io.debezium.data.VariableScaleDecimal", fields.count == 2,
+            case (.integer, .bytes) = (all[fields[0].type], all[fields[1].type])
+        else { return .record(fields) }
+        return .variableDecimal
+    }
+
+    private static func meaning(ofBytes declaration: AvroDeclaration) -> Kind {
+        if declaration.logicalType == "decimal" || declaration.connectName == ConnectTypes.decimalName {
+            return declaration.scale.map { .decimal(scale: $0) } ?? .unread("a decimal without a valid scale")
+        }
+        return switch declaration.logicalType {
+        case nil: .bytes
+        case "uuid": .uuid
+        case "big-decimal": .bigDecimal
+        case let other?: .unread("the logical type \(other.prefix(40))")
         }
     }
 
-    /// The library allows only letters, digits and `_` in a field's name, but anything in a symbol.
     private static func quoted(_ name: String) -> [UInt8] {
         var json = JSONWriter(capacity: name.utf8.count + 2)
         json.string(name)

@@ -6,20 +6,21 @@ package struct RecordConverter: Sendable {
     static let header = "redoubt-converted"
     private static let mark = KafkaHeader(header, "avro")
 
-    /// For values without a registry's header.
+    let topic: String
+    /// For values that name no schema.
     var topicSchema: AvroSchema?
     /// Empty if the topic's records need no conversion.
-    var schemas: [Int: SchemaCatalog.Entry] = [:]
+    var schemas: [SchemaName: SchemaCatalog.Entry] = [:]
     /// A mapping or a filter reads `$key`.
     var readsKeys = false
     /// A filter reads `$type`.
     var readsTypes = false
 
     /// The schemas that a record needs.
-    func schemaIDs(of record: KafkaReceivedRecord) -> [Int] {
-        guard needsConversion(record), let value = record.value else { return [] }
-        let id = topicSchema == nil ? RecordFraming.schemaID(of: value) : nil
-        return [id, readsKeys ? record.key.flatMap(RecordFraming.schemaID) : nil].compactMap(\.self)
+    func schemaNames(of record: KafkaReceivedRecord) -> [SchemaName] {
+        guard needsConversion(record), record.value != nil else { return [] }
+        let parts: [SchemaName.Part] = (topicSchema == nil ? [.value] : []) + (readsKeys ? [.key] : [])
+        return parts.compactMap { SchemaName(of: $0, in: record, topic: topic) }
     }
 
     private func needsConversion(_ record: KafkaReceivedRecord) -> Bool {
@@ -48,10 +49,9 @@ package struct RecordConverter: Sendable {
                 try topicSchema.json(of: value, showsTypes: readsTypes)
             }
         } else {
-            json = try self.json(ofFramed: value, showsTypes: readsTypes)
+            json = try self.json(of: .value, in: record)
         }
-        var key: [UInt8]?
-        if readsKeys, let framed = record.key { key = try self.json(ofFramed: framed, showsTypes: false) }
+        let key = readsKeys ? try self.json(of: .key, in: record) : nil
         guard json != nil || key != nil else { return record }
         var result = record
         result.value = json ?? value
@@ -61,13 +61,16 @@ package struct RecordConverter: Sendable {
     }
 
     /// Nil if it is not Avro.
-    private func json(ofFramed value: [UInt8], showsTypes: Bool) throws(RecordFault) -> [UInt8]? {
-        switch RecordFraming.schemaID(of: value).flatMap({ schemas[$0] }) {
+    private func json(of part: SchemaName.Part, in record: KafkaReceivedRecord) throws(RecordFault) -> [UInt8]? {
+        guard let name = SchemaName(of: part, in: record, topic: topic), let bytes = part == .key ? record.key : record.value
+        else { return nil }
+        switch schemas[name] {
         case nil, .json: return nil
         case .unreadable(let fault): throw fault
         case .avro(let schema):
-            return try value.withUnsafeBufferPointer { value throws(RecordFault) in
-                try schema.json(of: RecordFraming.content(of: value), showsTypes: showsTypes)
+            return try bytes.withUnsafeBufferPointer { bytes throws(RecordFault) in
+                try schema.json(
+                    of: name.isInHeader ? bytes : RecordFraming.content(of: bytes), showsTypes: readsTypes && part == .value)
             }
         }
     }

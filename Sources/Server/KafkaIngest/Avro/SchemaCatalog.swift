@@ -14,7 +14,7 @@ public final class SchemaCatalog: Sendable, Equatable {
         /// The records with this id become dead letters. The next batch asks again.
         case unreadable(RecordFault)
 
-        public static func unread(format: String, id: Int) -> Entry {
+        public static func unread(format: String, id: SchemaName) -> Entry {
             .unreadable(
                 RecordFault(
                     .binaryFormat, "schema \(id) has the type \(format), which is not read: \(RecordFraming.copyAdvice)"
@@ -23,7 +23,7 @@ public final class SchemaCatalog: Sendable, Equatable {
     }
 
     /// Throws if the registry gives no answer about the id.
-    public typealias Registry = @Sendable (Int) async throws -> Entry
+    public typealias Registry = @Sendable (SchemaName) async throws -> Entry
 
     package struct Unavailable: Error, CustomStringConvertible {
         package let description: String
@@ -36,9 +36,9 @@ public final class SchemaCatalog: Sendable, Equatable {
     }
 
     private struct State {
-        var entries: [Int: Entry] = [:]
-        var failures: [Int: (reason: String, at: ContinuousClock.Instant)] = [:]
-        var loading: Set<Int> = []
+        var entries: [SchemaName: Entry] = [:]
+        var failures: [SchemaName: (reason: String, at: ContinuousClock.Instant)] = [:]
+        var loading: Set<SchemaName> = []
     }
 
     private static let keptSchemas = 1_000
@@ -72,16 +72,19 @@ public final class SchemaCatalog: Sendable, Equatable {
     /// Never waits. It begins to ask for what is missing.
     func converter(for records: [KafkaReceivedRecord], of topic: String) -> Availability {
         var converter = RecordConverter(
-            topicSchema: byTopic[topic], readsKeys: topicsWithReadKeys.contains(topic),
+            topic: topic, topicSchema: byTopic[topic], readsKeys: topicsWithReadKeys.contains(topic),
             readsTypes: topicsWithReadTypes.contains(topic))
         guard registry != nil || !byID.isEmpty else { return .ready(converter) }
-        var ids: Set<Int> = []
-        for record in records { ids.formUnion(converter.schemaIDs(of: record)) }
-        for id in ids { converter.schemas[id] = byID[id].map(Entry.avro) }
-        ids.subtract(byID.keys)
+        var ids: Set<SchemaName> = []
+        for record in records { ids.formUnion(converter.schemaNames(of: record)) }
+        for name in ids {
+            if case .number(let number) = name.id { converter.schemas[name] = byID[number].map(Entry.avro) }
+        }
+        // No registry counts from 0. That is the beginning of a longer number, such as Apicurio's id.
+        ids = ids.filter { converter.schemas[$0] == nil && $0.id != .number(0) }
         guard let registry, !ids.isEmpty else { return .ready(converter) }
         return state.withLock { state in
-            let missing = ids.filter { state.entries[$0] == nil }.sorted()
+            let missing = ids.filter { state.entries[$0] == nil }.sorted { $0.description < $1.description }
             guard missing.isEmpty else {
                 for id in missing { beginLoading(id, from: registry, &state) }
                 return missing.lazy.compactMap { [state] in state.failures[$0] }.first.map { .unavailable($0.reason) }
@@ -114,7 +117,7 @@ public final class SchemaCatalog: Sendable, Equatable {
         throw Unavailable(description: "the wait for the schema registry was cancelled")
     }
 
-    private func beginLoading(_ id: Int, from registry: @escaping Registry, _ state: inout State) {
+    private func beginLoading(_ id: SchemaName, from registry: @escaping Registry, _ state: inout State) {
         let isDue = state.failures[id].map { .now - $0.at >= Self.retryPause } ?? true
         guard isDue, state.loading.count < Self.requestsAtOnce, state.loading.insert(id).inserted else { return }
         Task {
@@ -133,6 +136,6 @@ public final class SchemaCatalog: Sendable, Equatable {
 }
 
 extension TopicSource {
-    fileprivate var readsKey: Bool { filter["$key"] != nil || mapping?.keys.contains("$key") == true }
+    fileprivate var readsKey: Bool { (Array(filter.keys) + (mapping?.keys ?? [])).contains(where: RecordPlace.isInKey) }
     fileprivate var readsType: Bool { filter.keys.contains { $0.hasSuffix(AvroJSON.typeKey) } }
 }

@@ -40,7 +40,7 @@ enum RecordFraming {
 
     /// JSON in UTF-16 may begin with a zero too, but a brace or white space follows it.
     private static func hasHeader(_ value: UnsafeBufferPointer<UInt8>) -> Bool {
-        value.count > headerBytes && value[0] == 0 && value[1] < UInt8(ascii: "\t")
+        value.count >= headerBytes && value[0] == 0 && value[1] < UInt8(ascii: "\t")
     }
 
     /// Names the format of a record that is not JSON, as far as it shows.
@@ -55,6 +55,12 @@ enum RecordFraming {
 
     static let copyAdvice = "copy the topic as JSON or Avro, with Kafka Connect or ksqlDB, and read the copy"
     private static let avroAdvice = "name its schema under kafka.schemas"
+    private static let apicurioAdvice = "let the producer write Confluent's framing, or \(copyAdvice)"
+
+    /// The name of the header in which Apicurio's serializers name a schema. Nothing is before the content then.
+    static func apicurioHeader(of part: SchemaName.Part, in record: KafkaReceivedRecord) -> String? {
+        record.headers.first { $0.name.hasPrefix(part == .key ? "apicurio.key." : "apicurio.value.") }?.name
+    }
 
     /// With what to do about it.
     private static func format(of value: [UInt8], _ record: KafkaReceivedRecord) -> String? {
@@ -64,7 +70,18 @@ enum RecordFraming {
             return "Avro as a file or with a fingerprint, which is not read: \(copyAdvice)"
         }
         if type.contains("avro") { return "Avro: \(avroAdvice)" }
-        guard let id = schemaID(of: value), value[headerBytes] != UInt8(ascii: "{") else { return nil }
+        if let header = apicurioHeader(of: .value, in: record) {
+            return "named by Apicurio's header \(header.prefix(60)), which is not read: \(apicurioAdvice)"
+        }
+        if record.header(SchemaName.Part.value.header) != nil {
+            return "named by the header \(SchemaName.Part.value.header): for Avro, name a registry under kafka.schemas"
+        }
+        // A version, a kind of compression, and the UUID of the schema.
+        if value.count >= 18, value[0] == 3, value[1] == 0 || value[1] == 5 {
+            return "framed for AWS Glue's registry, which is not read: \(copyAdvice)"
+        }
+        guard let id = schemaID(of: value), value.dropFirst(headerBytes).first != UInt8(ascii: "{") else { return nil }
+        guard id != 0 else { return "framed with Apicurio's id of eight bytes, which is not read: \(apicurioAdvice)" }
         return
             "Avro or Protobuf with the registry's schema \(id): for Avro, name a registry or that id's file under kafka.schemas"
     }

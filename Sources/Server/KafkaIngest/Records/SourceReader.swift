@@ -12,18 +12,18 @@ final class SourceReader: @unchecked Sendable {
     let source: TopicSource
     private let table: MappedRecords?
     private let keys: [String]
-    /// By column: the key counted from the top, and the scale that the settings give it.
+    /// By column: the key counted from the top, and the meaning that the settings give it.
     private let fullKeys: [String]
-    private let givenScales: [Int?]
+    private let givenMeanings: [ConnectTypes.Meaning?]
     private var columns: [RecordPlace] = []
     private let filter: TopicFilter
     private var top: JSONPicker
     private var root = JSONPicker()
-    private var decimals = ConnectDecimals()
+    private var connect = ConnectTypes()
     private var rootSlot: Int?
     private var schemaSlot = 0
     /// Debezium's flattened records mark a deleted row there.
-    private var deleted = RecordPlace.key
+    private var deleted = RecordPlace.key(path: [])
     /// Without a mapping a record has the form of the API, and its customer there.
     private var userID: RecordPlace?
 
@@ -33,7 +33,7 @@ final class SourceReader: @unchecked Sendable {
         keys = source.mapping?.keys ?? []
         let prefix = source.root.map { $0 + "." } ?? ""
         fullKeys = keys.map { $0.hasPrefix("$.") ? String($0.dropFirst(2)) : prefix + $0 }
-        givenScales = keys.map { source.decimals[$0] }
+        givenMeanings = keys.map { source.decimals[$0].map { .decimal(scale: $0) } }
         var picker = JSONPicker()
         filter = TopicFilter(source.filter, &picker)
         top = picker
@@ -84,20 +84,29 @@ final class SourceReader: @unchecked Sendable {
     /// What the mapping makes of the record; nil if one of its values means `skip`.
     func row(of record: KafkaReceivedRecord) throws(RecordFault) -> MappedRecords.Row? {
         guard let table else { preconditionFailure("a source without a mapping has no rows") }
-        let scales = try scales()
+        let meanings = meanings()
         let cells = table.cells
         cells.begin()
         for (column, place) in columns.enumerated() {
             try withValue(at: place, record) { value throws(RecordFault) in
-                try set(column, of: cells, to: value, scale: scales[column] ?? givenScales[column])
+                try set(column, of: cells, to: value, meaning: meanings[column])
             }
         }
         do {
             return try table.read()
         } catch {
-            let hint = error.reason.contains("is no number") ? "; a decimal in base64 needs the setting decimals" : ""
-            throw RecordFault(.invalidFields, error.reason + hint)
+            throw RecordFault(.invalidFields, error.reason + (error.reason.contains("is no number") ? amountHint(record) : ""))
         }
+    }
+
+    private func amountHint(_ record: KafkaReceivedRecord) -> String {
+        let texts = (source.mapping?.amountKeys ?? []).compactMap(keys.firstIndex).compactMap { column in
+            withValue(at: columns[column], record) { $0.text }
+        }
+        guard var text = texts.first else { return "" }
+        if text.hasSuffix(AvroJSON.endOfUnread) { return "; its Avro schema gives bytes a meaning that is not read, or no valid scale" }
+        let isBase64 = text.withUTF8 { ConnectTypes.text(base64: $0, scale: 0) != nil }
+        return isBase64 ? "; a decimal in base64 needs the setting decimals" : ""
     }
 
     /// Also in a record with faults.
@@ -116,10 +125,10 @@ final class SourceReader: @unchecked Sendable {
     }
 
     private func ids(at wanted: [String], of record: KafkaReceivedRecord) -> [String] {
-        let scales = (try? scales()) ?? givenScales
+        let meanings = meanings()
         return wanted.compactMap(keys.firstIndex).compactMap { column in
             let text = withValue(at: columns[column], record) { value in
-                decimal(value, scale: scales[column] ?? givenScales[column])
+                decimal(value, meanings[column])
                     ?? (value.isString || value.kind == .number ? value.text : "")
             }
             return try? WrittenID.read(text ?? "")
@@ -138,7 +147,7 @@ final class SourceReader: @unchecked Sendable {
             withValue(at: place, record) { excerpt.keep($0, at: place, path: path) }
         }
         // An id may be a decimal.
-        if (try? scales()) != givenScales, let schema = top[schemaSlot] {
+        if meanings() != givenMeanings, let schema = top[schemaSlot] {
             excerpt.keep(schema, at: .top(schemaSlot), path: "schema")
         }
         return excerpt.record
@@ -146,15 +155,23 @@ final class SourceReader: @unchecked Sendable {
 
     // MARK: Cells
 
-    private func scales() throws(RecordFault) -> [Int?] {
-        guard let schema = top[schemaSlot], schema.kind == .object else { return givenScales }
-        return try decimals.scales(of: fullKeys, in: schema.bytes)
+    /// By column. A record's schema goes before the settings.
+    private func meanings() -> [ConnectTypes.Meaning?] {
+        guard let schema = top[schemaSlot], schema.kind == .object else { return givenMeanings }
+        return zip(connect.meanings(of: fullKeys, in: schema.bytes), givenMeanings).map { $0 ?? $1 }
     }
 
-    private func set(_ column: Int, of cells: PushedRows, to value: JSONPicker.Value, scale: Int?) throws(RecordFault) {
-        if let number = decimal(value, scale: scale) { return cells.set(column, text: number, as: .number) }
-        guard scale == nil || !value.isString else {
+    private func set(
+        _ column: Int, of cells: PushedRows, to value: JSONPicker.Value, meaning: ConnectTypes.Meaning?
+    ) throws(RecordFault) {
+        if let number = decimal(value, meaning) { return cells.set(column, text: number, as: .number) }
+        if case .decimal? = meaning, value.isString {
             throw RecordFault(.invalidFields, "\(keys[column]) is no decimal of at most 16 bytes in base64")
+        }
+        if case .time(let time)? = meaning, value.kind == .number, source.mapping?.timeKeys.contains(keys[column]) == true,
+            let text = Int64(value.text).flatMap(time.text)
+        {
+            return cells.set(column, text: String(text), as: .text)
         }
         let type: CellType
         switch value.kind {
@@ -178,10 +195,10 @@ final class SourceReader: @unchecked Sendable {
         }
     }
 
-    private func decimal(_ value: JSONPicker.Value, scale: Int?) -> String? {
-        if value.kind == .object { return decimals.text(ofObject: value.bytes) }
-        guard let scale, value.isString else { return nil }
-        return value.withContent { ConnectDecimals.text(base64: $0, scale: scale) }
+    private func decimal(_ value: JSONPicker.Value, _ meaning: ConnectTypes.Meaning?) -> String? {
+        if value.kind == .object { return connect.text(ofObject: value.bytes) }
+        guard case .decimal(let scale)? = meaning, value.isString else { return nil }
+        return value.withContent { ConnectTypes.text(base64: $0, scale: scale) }
     }
 
     /// Nil if the record has nothing there.

@@ -1,14 +1,21 @@
 import Basics
-import Coordinator
-import Glibc
+import Foundation
 
-/// Reads the decimals of Kafka Connect, and so of Debezium.
+/// Reads the decimals and the times of Kafka Connect, and so of Debezium.
 ///
 /// By default 12.50 is written as "BOI=": the integer 1250 in big-endian two's complement, in base64. The scale is in the
-/// `schema` beside the `payload`. A column without a fixed scale is an object with `scale` and `value`.
-struct ConnectDecimals {
+/// `schema` beside the `payload`. A column without a fixed scale is an object with `scale` and `value`. Times are counts,
+/// and only the schema says whether they have a zone.
+struct ConnectTypes {
+    enum Meaning: Equatable {
+        case decimal(scale: Int)
+        case time(EpochTime)
+    }
+
+    static let decimalName = "org.apache.kafka.connect.data.Decimal"
+
     private var lastSchema: [UInt8] = []
-    private var lastScales: [Int?] = []
+    private var lastMeanings: [Meaning?] = []
     private var variable = JSONPicker()
     private let scaleSlot: Int
     private let valueSlot: Int
@@ -18,32 +25,17 @@ struct ConnectDecimals {
         valueSlot = variable.add("value")
     }
 
-    /// The scale of each path that is a decimal. Most records have the schema of the one before.
-    mutating func scales(of paths: [String], in schema: UnsafeBufferPointer<UInt8>) throws(RecordFault) -> [Int?] {
+    /// The meaning of each path that has one. Most records have the schema of the one before.
+    mutating func meanings(of paths: [String], in schema: UnsafeBufferPointer<UInt8>) -> [Meaning?] {
         if schema.count == lastSchema.count, memcmp(schema.baseAddress!, lastSchema, schema.count) == 0 {
-            return lastScales
+            return lastMeanings
         }
-        var found: [String: Int] = [:]
-        do {
-            Self.collect(try StrictDocument.read(UnsafeRawBufferPointer(schema), maxBytes: .max), "payload", &found)
-        } catch {
-            throw RecordFault(.notJSON, "the schema is \(error)")
-        }
+        var found: [String: Meaning] = [:]
+        // A key of this name may have anything else.
+        (try? JSONDecoder().decode(Schema.self, from: Data(schema)))?.collect(at: "payload", into: &found)
         lastSchema = Array(schema)
-        lastScales = paths.map { found[$0] }
-        return lastScales
-    }
-
-    private static func collect(_ schema: StrictDocument, _ path: String, _ scales: inout [String: Int]) {
-        if schema["name"] == .string("org.apache.kafka.connect.data.Decimal"),
-            case .object(let parameters)? = schema["parameters"], case .string(let scale)? = parameters["scale"]
-        {
-            scales[path] = Int(scale)
-        }
-        guard case .array(let fields)? = schema["fields"] else { return }
-        for case .object(let field) in fields {
-            if case .string(let name)? = field["field"] { collect(field, "\(path).\(name)", &scales) }
-        }
+        lastMeanings = paths.map { found[$0] }
+        return lastMeanings
     }
 
     /// Nil if the object is no decimal.
@@ -105,6 +97,25 @@ struct ConnectDecimals {
     }
 }
 
-extension StrictDocument {
-    fileprivate subscript(name: String) -> Value? { members.first { $0.name == name }?.value }
+extension ConnectTypes {
+    private struct Schema: Decodable {
+        let field: String?
+        let name: String?
+        let parameters: [String: Parameter]?
+        let fields: [Schema]?
+
+        func collect(at path: String, into meanings: inout [String: Meaning]) {
+            if name == decimalName, let scale = parameters?["scale"]?.number { meanings[path] = .decimal(scale: scale) }
+            if let time = name.flatMap(EpochTime.init) { meanings[path] = .time(time) }
+            for part in fields ?? [] { part.collect(at: "\(path).\(part.field ?? "")", into: &meanings) }
+        }
+    }
+
+    private struct Parameter: Decodable {
+        let number: Int?
+
+        init(from decoder: any Decoder) {
+            number = (try? Int(from: decoder)) ?? (try? String(from: decoder)).flatMap { Int($0) }
+        }
+    }
 }
