@@ -51,7 +51,7 @@ static const char *copy_file(const char *path, size_t max_bytes, int target) {
     } else if (!S_ISREG(status.st_mode)) {
         reason = "it is no file";
     } else if ((size_t)status.st_size > max_bytes) {
-        reason = "it is too large";
+        reason = "it is larger than 1 GiB";
     }
     for (off_t offset = 0; !reason && offset < status.st_size;) {
         ssize_t count = sendfile(target, source, &offset, status.st_size - offset);

@@ -27,6 +27,9 @@ extension TransactionID {
 }
 
 extension Responder {
+    /// An object of the wrong shape has a fault for each of its keys.
+    private static let faultsInLine = 3
+
     /// The payment in the path.
     func transactionID(_ request: Request) async throws -> TransactionID {
         if let id = TransactionID(request.parameter) { return id }
@@ -81,7 +84,7 @@ extension Responder {
                     guard let content = read(&fields), fields.allFaults.isEmpty else { throw .fields(fields.allFaults) }
                     line.content = content
                 } catch {
-                    line.faults = error.faults(inLine: nil)
+                    line.faults = Array(error.faults(inLine: nil).prefix(Self.faultsInLine))
                 }
                 lines.append(line)
                 names.append(name)

@@ -11,7 +11,7 @@ final class IPDatabase: @unchecked Sendable {
         var description: String { "the IP database \(path) can't be read: \(reason)" }
     }
 
-    private static let maximumBytes = 256 << 20
+    private static let maximumBytes = 1 << 30
     private static let maximumProviderBytes = 256
 
     let path: String

@@ -5,8 +5,8 @@ package import Tables
 package struct ListFile {
     /// After unpacking too.
     private static let maxBytes = 16 << 20
-    /// They are in memory together.
-    private static let maxLines = 1_000_000
+    /// Twice the values that all lists may have together, which leaves room for comments and repetitions.
+    private static let maxLines = 200_000
 
     private let path: String
     private let column: ListColumn
@@ -66,7 +66,7 @@ package struct ListFile {
         do throws(TableError) {
             let reader = try LineReader(path: path, options: options)
             while let text = try reader.next() {
-                guard all.count < Self.maxLines else { throw TableError("there are more than \(Self.maxLines) lines") }
+                guard all.count < Self.maxLines else { throw TableError("there are more than \(Self.maxLines) lines, and all lists together hold 100,000 values") }
                 all.append(ListLine(text, number: reader.line, kind: column.kind))
             }
         } catch {
