@@ -35,6 +35,8 @@ public struct ImportMatches: Codable, Equatable, Sendable {
         public var userID: String?
         /// True if the payment was found by its id, and no payment has the line's reference.
         public var isReferenceFree: Bool?
+        /// Only for a holder: true if kind, currency and time fit the line, and no customer contradicts it.
+        public var differsOnlyInAmount: Bool?
 
         public init(line: Int, transactionID: String) { (self.line, self.transactionID) = (line, transactionID) }
     }
@@ -42,6 +44,8 @@ public struct ImportMatches: Codable, Equatable, Sendable {
     public var known: [Known] = []
     /// Lines whose reference belongs to another payment.
     public var takenReferences: [Int] = []
+    /// Those other payments. Nil if there are none.
+    public var holders: [Known]?
 
     public init() {}
 }
@@ -57,6 +61,9 @@ public struct ImportSummary: Codable, Equatable, Sendable {
     public var logIndex: UInt64
     /// Those of customers under a legal hold, which an undo leaves. Nil in lists.
     public var heldPayments: Int?
+    /// Those that other imports have brought too, which an undo leaves, and the names of these imports. Nil in lists.
+    public var sharedPayments: Int?
+    public var sharedWith: [String]?
 
     public init(
         name: String, importedAt: String, payments: Int, labels: Int, from: String?, to: String?, logIndex: UInt64

@@ -491,7 +491,8 @@ paths:
         occurred_at, or a label with labelled_at and a transaction_id or reference. At most 4,096 lines and 8 MiB. All
         lines are taken or none, and a repetition changes nothing. Send the next request after the answer, to keep the
         order. A transaction without an outcome went through, unless its
-        `course` is stopped, waiting or declined.
+        `course` is stopped, waiting or declined. A line `{"stored":"txn_…"}` says that the import has a payment
+        which the cluster has already, so that the undo of another import keeps it. A repeated transaction says that too.
         While an import is being undone, the answer is 409 undo-under-way.
       parameters:
         - name: name
@@ -499,6 +500,10 @@ paths:
           description: >-
             Requests with one name are one import, which can be undone. By default `unnamed-` and the day.
           schema: { $ref: "#/components/schemas/ImportName" }
+        - name: dry_run
+          in: query
+          description: Stores nothing, and counts what the request would do. It does not compare repeated transactions.
+          schema: { type: boolean }
         - $ref: "#/components/parameters/IdempotencyKey"
       requestBody:
         required: true
@@ -581,7 +586,7 @@ paths:
         - { name: name, in: path, required: true, schema: { $ref: "#/components/schemas/ImportName" } }
       responses:
         "200":
-          description: The import, with held_payments.
+          description: The import, with held_payments and shared_payments.
           content:
             application/json:
               schema: { $ref: "#/components/schemas/Import" }
@@ -658,6 +663,21 @@ paths:
                     type: array
                     items: { type: integer }
                     description: Lines whose reference belongs to another payment.
+                  holders:
+                    type: array
+                    description: Those other payments. Absent if there are none.
+                    items:
+                      type: object
+                      required: [line, transaction_id]
+                      properties:
+                        line: { type: integer }
+                        transaction_id: { type: string }
+                        occurred_at: { type: string, format: date-time }
+                        outcome: { enum: [authorised, declined] }
+                        has_provider_reference: { type: boolean }
+                        references: { type: array, items: { type: string } }
+                        user_id: { type: string }
+                        differs_only_in_amount: { type: boolean, description: "Kind, currency, time and customer fit the line." }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthorized" }
         "403": { $ref: "#/components/responses/Problem" }
@@ -4682,6 +4702,8 @@ components:
         to: { type: string, format: date-time }
         log_index: { type: integer, description: Its last entry. }
         held_payments: { type: integer, description: "Those of customers under a legal hold, which an undo leaves. Absent in lists." }
+        shared_payments: { type: integer, description: "Those that other imports have brought too, which an undo leaves. Absent in lists." }
+        shared_with: { type: array, items: { type: string }, description: The names of those imports. }
     ReportPeriod:
       type: object
       required: [provisional, figures, rules]

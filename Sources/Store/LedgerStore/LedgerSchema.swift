@@ -35,6 +35,7 @@ package enum LedgerSchema {
     static let encryptedValuesVersion = 8
     /// The version from which erasures leave rows in `tombstones`.
     static let tombstonesVersion = 8
+    static let importClaimsVersion = 8
 
     package static let migrations: [Migration] = [
         Migration(
@@ -421,7 +422,8 @@ package enum LedgerSchema {
         Migration(
             version: 8,
             // The digests of payments now cover the new columns. A `RowUpgrade` fills those of stored rows.
-            script: "SELECT touch_pieces('transactions', 'all', repeat('0', 32)::uuid, repeat('f', 32)::uuid)",
+            script: "SELECT touch_pieces('transactions', 'all', repeat('0', 32)::uuid, repeat('f', 32)::uuid); "
+                + PieceCatalog.triggers(on: .importClaims),
             steps: [.figureMasks, .detailLinks],
             ahead: """
                 DO $$ BEGIN
@@ -439,7 +441,17 @@ package enum LedgerSchema {
                 END $$;
                 -- See `StoredTombstone`. The key and the kind are those of a `RecordKey`.
                 CREATE TABLE IF NOT EXISTS tombstones (
-                    key uuid NOT NULL, kind smallint NOT NULL, erased_at timestamptz NOT NULL, PRIMARY KEY (key, kind))
+                    key uuid NOT NULL, kind smallint NOT NULL, erased_at timestamptz NOT NULL, PRIMARY KEY (key, kind));
+                -- See `ImportClaims`.
+                CREATE TABLE IF NOT EXISTS import_claims (
+                    log_index bigint NOT NULL,
+                    position integer NOT NULL,
+                    origin bigint NOT NULL,
+                    transaction_id uuid NOT NULL,
+                    is_label boolean NOT NULL,
+                    PRIMARY KEY (log_index, position)
+                );
+                CREATE INDEX IF NOT EXISTS import_claims_origin ON import_claims (origin, transaction_id)
                 """),
     ]
 

@@ -21,6 +21,7 @@ package enum LedgerTable: String, CaseIterable, Codable, Sendable {
     case amendments
     case imports
     case tombstones
+    case importClaims = "import_claims"
 
     /// The tables that members compare in a cluster of this version.
     package static func compared(in version: ClusterVersion) -> [LedgerTable] {
@@ -37,6 +38,7 @@ package enum LedgerTable: String, CaseIterable, Codable, Sendable {
         case .amendments: LedgerSchema.amendmentsVersion
         case .imports: LedgerSchema.figuresVersion
         case .tombstones: LedgerSchema.tombstonesVersion
+        case .importClaims: LedgerSchema.importClaimsVersion
         default: 0
         }
     }
@@ -73,6 +75,7 @@ package enum LedgerTable: String, CaseIterable, Codable, Sendable {
         case .amendments: "log_index, position, transaction_id, body"
         case .imports: "log_index, name, imported_at, payments, labels, first_at, last_at"
         case .tombstones: "key, kind, erased_at"
+        case .importClaims: "log_index, position, origin, transaction_id, is_label"
         }
     }
 
@@ -83,7 +86,7 @@ package enum LedgerTable: String, CaseIterable, Codable, Sendable {
         case .idempotencyKeys: "key"
         case .tombstones: "key, kind"
         case .references: "transaction_id, key"
-        case .labels, .outcomes, .amendments: "log_index, position"
+        case .labels, .outcomes, .amendments, .importClaims: "log_index, position"
         case .detectionChanges, .auditLog, .counterFills, .imports: "log_index"
         case .streamOffsets: "topic, partition"
         case .deadLetters, .alerts, .alertReviews: "log_index, position"

@@ -12,6 +12,19 @@ extension ImportDeletion: SimulatedChange {
     }
 }
 
+extension ImportClaims: SimulatedChange {
+    /// The store in memory keeps no claims, so these name no payment. `ImportUndoTests` has what PostgreSQL makes of them.
+    static var operations: [LedgerClients.Operation] {
+        [
+            LedgerClients.Operation(weight: 1) { clients, machine, _ in
+                guard clients.version >= kind.since else { return }
+                let claim = Claim(origin: clients.random.next(), id: TransactionID(rawValue: 0), isLabel: false)
+                clients.send(.change(author: "ada", Self(name: "march", claims: [claim]), if: nil), to: machine)
+            }
+        ]
+    }
+}
+
 extension RebuildStep: SimulatedChange {
     static var operations: [LedgerClients.Operation] {
         [LedgerClients.Operation(weight: 2) { $0.continueUndo(at: $1, $2) }]

@@ -50,6 +50,7 @@ TABLES = {
     "amendments": "log_index, position",
     "imports": "log_index",
     "tombstones": "key, kind",
+    "import_claims": "log_index, position",
 }
 
 

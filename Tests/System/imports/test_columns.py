@@ -36,7 +36,7 @@ class Columns(ReadingTest):
                 self.assertRegex(self.said, words)
 
     def test_a_column_that_may_change_the_meaning_is_named(self):
-        self.lines(self.file("a.csv", HEADER + ",unit,when,is_refund,device", "1,2025-01-02,a,5,KRW,13:45,1,mobile"))
+        self.refusal(self.file("a.csv", HEADER + ",unit,when,is_refund,device", "1,2025-01-02,a,5,KRW,13:45,1,mobile"))
         for words in (
             "unit is not read as currency",
             "when is not read as time_of_day",

@@ -169,7 +169,7 @@ class Providers(unittest.TestCase):
         self.assertEqual(first["fields"], {"card": 'f"1', "card_country": "DE"})
         refund = money | {"object": "refund", "id": "re_1", "charge": "ch_1", "receipt_number": None}
         self.check(json.dumps([refund]), "03-13 10:00 refund 12.5 USD re_1")
-        self.assertIn("ISO 4217 for ISK", self.attempt(json.dumps([charge | {"currency": "isk"}])).stderr)
+        self.assertIn("--minor-digits ISK=2", self.attempt(json.dumps([charge | {"currency": "isk"}])).stderr)
 
     def test_paypal_activity_and_cases(self) -> None:
         first = self.check(

@@ -33,8 +33,8 @@ class Reading(ReadingTest):
         self.assertEqual(self.read(names, cells, "--constant=course=went_through"), [None, None, None, "authorised"])
 
     def test_the_decisions_of_another_program_count_if_asked_for(self) -> None:
-        self.assertEqual(self.read("decision", ["Reject", "Accept"]), [None, None])
-        self.assertIn("--column course='decision'", self.said)
+        self.assertEqual(self.read("decision", ["Reject", "Accept"], "--ignore=decision"), [None, None])
+        self.assertIn("If it does, give --column course='decision'", self.refusal(self.folder / "a.csv"))
         self.assertEqual(self.read("decision", ["Reject", "Accept"], "--column=course=decision"), ["stopped", None])
 
     def test_a_school_keeps_its_courses(self) -> None:

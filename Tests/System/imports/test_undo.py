@@ -173,7 +173,7 @@ class Undo(ImportTest):
             self.assertEqual(self.imports(cluster), {"good": 150})
 
         wrong = self.file("wrong.csv", hundredfold(self.rows))
-        name = cluster.redoubt("import", wrong, "--labels", self.labels, "--batch", 25)["name"]
+        name = cluster.redoubt("import", wrong, "--no-minor-units", "--labels", self.labels, "--batch", 25)["name"]
         spoilt, misjudged = stored(cluster), self.dry_runs(cluster)
         self.assertEqual(spoilt[self.first_live[0]["transaction_id"]]["label"], "fraud")
         for part in ("score", "decision", "reasons"):
@@ -224,7 +224,7 @@ class Undo(ImportTest):
         visitors = [f"visitor-{number}" for number in range(20_000)]
         watched = visitors[:20]
         wrong = self.file("wrong.csv", hundredfold(self.rows + self.past("tour", visitors, days=range(2, 12))))
-        cluster.redoubt("import", wrong, "--labels", self.labels, "--name", "wrong", "--batch", 200)
+        cluster.redoubt("import", wrong, "--no-minor-units", "--labels", self.labels, "--name", "wrong", "--batch", 200)
         before = cluster.stored()
 
         with ThreadPoolExecutor(1) as pool, self.live_payments(cluster) as live:

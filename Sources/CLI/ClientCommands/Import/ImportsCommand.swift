@@ -22,7 +22,8 @@ struct ImportsUndoCommand: AdministrationCommand {
         commandName: "undo",
         abstract: "Delete an import's payments and labels, and what they taught profiles and counters.",
         discussion: """
-            It says what it will delete, and goes on only with --yes. Payments under a legal hold stay. Then the leader \
+            It says what it will delete, and goes on only with --yes. Payments under a legal hold stay, and so do \
+            those that another import has brought too. Then the leader \
             replays all other stored payments, which takes as long as a backtest. Live payments go on meanwhile, and \
             imports are refused. It takes the role operator.
 
@@ -51,13 +52,6 @@ struct ImportsUndoCommand: AdministrationCommand {
         let path = "/imports/\(HTTPSRequest.escaped(name))"
         let summary: ImportSummary = try await cluster.send(.get(path))
         StandardError.line(summary.undoPlan)
-        let later = try await cluster.allImports().imports.filter { $0.logIndex > summary.logIndex }
-        if !later.isEmpty {
-            StandardError.line(
-                "Warning: these imports came later: \(later.map(\.name).joined(separator: ", ")). Rows that one of them "
-                    + "shared with this import are deleted too, and rows with this import's references were stored "
-                    + "without them. If one had such rows, undo it too, and import its file again.")
-        }
         guard yes else {
             StandardError.line("Nothing was changed. To delete them, repeat the command with --yes.")
             throw ExitCode(1)
@@ -68,7 +62,9 @@ struct ImportsUndoCommand: AdministrationCommand {
         }
         try await waitForEnd(cluster)
         let held = summary.heldPayments ?? 0
-        let rest = held > 0 ? ", except for \(held) payments under a legal hold" : ""
+        let shared = summary.sharedPayments ?? 0
+        let kept = (held > 0 ? ["\(held) payments under a legal hold"] : []) + (shared > 0 ? ["\(shared) payments of other imports"] : [])
+        let rest = kept.isEmpty ? "" : ", except for " + kept.joined(separator: " and ")
         return ChangeResult(receipt, "The import \(name) is undone\(rest).")
     }
 
@@ -103,20 +99,24 @@ extension AdministrationRequest {
 extension ImportSummary {
     fileprivate var undoPlan: String {
         let held = heldPayments ?? 0
+        let shared = sharedPayments ?? 0
         var lines = [
-            "The import \(name) of \(importedAt.prefix(10)) has stored \(payments) payments and \(labels) labels."
+            "The import \(name) of \(importedAt.prefix(10)) has brought \(payments) payments and \(labels) labels."
         ]
         if let from, let to { lines.append("Its payments occurred from \(from.prefix(10)) to \(to.prefix(10)).") }
         lines.append(
-            "An undo deletes up to \(payments - held) payments, with their later labels and outcomes, and the labels that "
+            "An undo deletes up to \(payments - max(held, shared)) payments, with their later labels and outcomes, and the labels that "
                 + "the import gave to other payments.")
+        if shared > 0 {
+            lines.append("It keeps \(shared) payments that these imports have brought too: \((sharedWith ?? []).joined(separator: ", ")).")
+        }
         if held > 0 { lines.append("It keeps \(held) payments for legal holds, and the labels of those customers.") }
         lines.append(
             "Profiles and counters are then made again from the payments that are still stored. "
                 + "Decisions and trained models stay as they are.")
         if labels > 0 {
             lines.append(
-                "A later label that was left out, because one of this import was equal or newer, does not come back: "
+                "A later label that was left out, because one of this import was newer, does not come back: "
                     + "send it again.")
         }
         return lines.joined(separator: "\n")

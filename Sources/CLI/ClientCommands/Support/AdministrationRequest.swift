@@ -35,9 +35,9 @@ package struct AdministrationRequest: Sendable, Equatable {
     static func post(_ path: String) -> Self { Self(method: "POST", path: path) }
     static func delete(_ path: String) -> Self { Self(method: "DELETE", path: path) }
 
-    package static func importing(_ lines: [UInt8], name: String? = nil) -> Self {
+    package static func importing(_ lines: [UInt8], name: String? = nil, isDryRun: Bool = false) -> Self {
         Self(
-            method: "POST", path: "/import" + query([("name", name)]), contentType: "application/x-ndjson", bytes: lines
+            method: "POST", path: "/import" + query([("name", name), ("dry_run", isDryRun ? "true" : nil)]), contentType: "application/x-ndjson", bytes: lines
         )
     }
 

@@ -1,6 +1,7 @@
 import API
 import Basics
 import ClientCommands
+import Detection
 import Ledger
 
 /// A row of an import on its way through the `AttemptMatcher`.
@@ -14,6 +15,12 @@ struct PlannedRow {
     var taken: [String] = []
     /// The stored payment that has its shared id, its amount and about its time.
     var candidate: ImportMatches.Known?
+    /// The stored payments that have one of its ids, and that it does not describe.
+    var holders: [String: ImportMatches.Known] = [:]
+    /// The `match` has another amount, as when less was captured than was authorised.
+    var hasOtherAmount = false
+    /// It went through, and its reference is that of a payment which is no other part or attempt of its order.
+    var collides = false
 
     /// The cluster has it, or has its reference.
     var isStored: Bool { match != nil || taken.contains(payment.reference) }
@@ -75,10 +82,31 @@ struct AttemptMatcher {
             }
             rows[index].match = candidate
         }
+        for index in rows.indices where rows[index].isNew && rows[index].match == nil && rows[index].payment.isPaid {
+            compareHolders(of: &rows[index])
+        }
         var matches: [TransactionID: ImportMatches.Known] = [:]
         for row in rows where row.isNew { matches[row.payment.id] = row.match }
         for index in rows.indices where !rows[index].isNew && rows[index].match == nil {
             rows[index].match = matches[rows[index].payment.id]
+        }
+    }
+
+    private mutating func compareHolders(of row: inout PlannedRow) {
+        let attempt = row.payment.attempt
+        for name in attempt.names {
+            guard let holder = row.holders[name], holder.outcome != PaymentOutcome.declined.name else { continue }
+            // Tables of guests may share ids, a day and a currency by chance. A provider's ids are its own.
+            let isSameOrder = attempt.isFromProvider || !attempt.customer.isEmpty && attempt.customer == holder.userID
+            if holder.differsOnlyInAmount == true, isSameOrder, !(holder.references ?? []).contains(where: attempt.isRival),
+                claimed.insert(holder.transactionID).inserted
+            {
+                row.match = holder
+                row.hasOtherAmount = true
+                row.collides = false
+                return
+            }
+            if name == row.payment.reference, !claimed.contains(holder.transactionID) { row.collides = true }
         }
     }
 
@@ -108,6 +136,9 @@ struct AttemptMatcher {
                     throw CommandFailure("the cluster names a payment that was not asked for")
                 }
                 if !free.contains(line) { rows[part[line - 1].row].taken.append(part[line - 1].name) }
+            }
+            for holder in answer.holders ?? [] where part.indices.contains(holder.line - 1) {
+                rows[part[holder.line - 1].row].holders[part[holder.line - 1].name] = holder
             }
             for found in answer.known {
                 let (index, name) = part[found.line - 1]

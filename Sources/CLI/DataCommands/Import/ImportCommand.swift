@@ -12,7 +12,7 @@ struct ImportCommand: AsyncParsableCommand {
         abstract: "Import historical payments and labels, with their own times.",
         discussion: """
             Each payment is judged by what was known before it, and none raises an alert. The command first reads all \
-            rows, says how it reads them, and imports nothing if one is wrong. Try it with --check. After an \
+            rows, says how it reads them, and imports nothing if one is wrong or in doubt. Try it with --check. After an \
             interruption, run it again: nothing counts twice. `redoubt imports undo` takes an import back. It takes the role \
             operator.
 
@@ -114,6 +114,11 @@ struct ImportCommand: AsyncParsableCommand {
         } catch let error where !(error is ValidationError) {
             throw CommandFailure("\(error)\nNothing was imported.")
         }
+        var expected = ImportReceipt()
+        expected.payments = plan.payments
+        expected.labels = plan.lines - plan.payments
+        if onlyChecks, let client { try await correct(&expected, byDryRunOf: plan, at: client) }
+        report(plan, expected)
         guard !onlyChecks else { return }
         guard let client else {
             while let next = try plan.next(lines: batch) { try StandardOutput.write(next.body) }
@@ -146,16 +151,45 @@ struct ImportCommand: AsyncParsableCommand {
         for source in plan.sources {
             do { try source.invalid.finish(StandardError.line) } catch { failures.append("\(error)") }
         }
+        if let name = plan.unknownName, failures.isEmpty {
+            let text =
+                "\(plan.unknownLabels) labels name no payment, such as '\(name.shown)'. If a column of the payments has "
+                + "such ids, give --column provider_reference=NAME"
+            if plan.areAllLabelsUnknown, !files.isEmpty || query != nil {
+                failures.append("All \(text), and otherwise leave the labels out.")
+            } else {
+                StandardError.line("Warning: " + text)
+            }
+        }
         guard failures.isEmpty else { throw CommandFailure(failures.joined(separator: "\n")) }
+        return plan
+    }
+
+    /// Only the cluster knows what was erased, which labels it has, and which of the payments that bring their own ids.
+    private func correct(_ expected: inout ImportReceipt, byDryRunOf plan: ImportPlan, at client: ClusterClient) async throws {
+        while let next = try plan.next(lines: batch) {
+            let receipt: ImportReceipt = try await Self.deliver(.importing(next.body, isDryRun: true), to: client, seconds: deadline)
+            expected.payments -= receipt.duplicates + (receipt.erased ?? 0)
+            expected.duplicates += receipt.duplicates
+            expected.erased = receipt.erased.map { $0 + (expected.erased ?? 0) } ?? expected.erased
+            // A label that is unknown here may be about a payment of an earlier batch.
+            expected.labels -= receipt.unchangedLabels
+            expected.unchangedLabels += receipt.unchangedLabels
+        }
+    }
+
+    private func report(_ plan: ImportPlan, _ expected: ImportReceipt) {
+        let known = plan.known + expected.duplicates
         StandardError.line(
-            "To import: \(plan.payments) payments and other events, \(plan.lines - plan.payments) labels."
+            "To import: \(expected.payments) payments and other events, \(expected.labels) labels."
                 + (plan.repeated > 0 ? " \(plan.repeated) rows repeat others." : "")
-                + (plan.known > 0 ? " The cluster has \(plan.known) rows already." : ""))
+                + (known > 0 ? " The cluster has \(known) rows already." : "")
+                + (expected.erased.map { " \($0) payments are of customers who were erased." } ?? "")
+                + (expected.unchangedLabels > 0 ? " \(expected.unchangedLabels) labels would change nothing." : ""))
         if plan.outcomes.count > 0 {
             StandardError.line(
                 "\(plan.outcomes.count) stored payments lack an outcome or a second id that their rows have.")
         }
-        return plan
     }
 
     private func read(for target: ImportTarget, _ scout: ReferenceScout, _ failures: inout [String]) throws
@@ -171,6 +205,7 @@ struct ImportCommand: AsyncParsableCommand {
         options.lastSpelledMicroseconds = target.newest ?? .max
         options.placeholders = target.placeholders
         options.keepsPlaceholders = true
+        options.stopsAtDoubt = true
         var forLabels = options
         forLabels.mapping = options.mapping.forLabels(
             over: try labelsMapping.map { try ColumnMapping(path: $0) } ?? ColumnMapping())
@@ -219,6 +254,9 @@ struct ImportCommand: AsyncParsableCommand {
         var done = 0
         do {
             try await sendOutcomes(of: plan, to: client, counting: &result)
+            while let body = try plan.stored.nextLines(batch) {
+                let _: ImportReceipt = try await Self.deliver(.importing(body, name: name), to: client, seconds: deadline)
+            }
             repeat {
                 let next = Result { try plan.next(lines: batch) }
                 if let sending { result.add(try await sending.value) }
@@ -244,9 +282,7 @@ struct ImportCommand: AsyncParsableCommand {
     private func sendOutcomes(of plan: ImportPlan, to client: ClusterClient, counting result: inout ImportResult)
         async throws
     {
-        for start in stride(from: 0, to: plan.outcomes.count, by: batch) {
-            var body: [UInt8] = []
-            for _ in start..<min(start + batch, plan.outcomes.count) { _ = try plan.outcomes.next { body += $1 } }
+        while let body = try plan.outcomes.nextLines(batch) {
             let answer: OutcomeResults = try await Self.deliver(.outcomes(body), to: client, seconds: deadline)
             result.outcomes += answer.accepted + answer.unchanged
             result.refusedOutcomes += answer.conflicts + answer.unknown + answer.invalid
@@ -282,5 +318,14 @@ struct ImportCommand: AsyncParsableCommand {
                 guard .now < deadline else { throw CommandFailure("no node answered it within \(seconds) s") }
             }
         }
+    }
+}
+
+extension DiskSort {
+    /// At most so many records, joined. Nil at the end.
+    fileprivate func nextLines(_ count: Int) throws -> [UInt8]? {
+        var body: [UInt8] = []
+        for _ in 0..<count { guard try next({ body += $1 }) else { break } }
+        return body.isEmpty ? nil : body
     }
 }

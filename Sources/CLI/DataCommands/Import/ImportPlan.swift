@@ -12,6 +12,8 @@ import Tables
 /// The `AttemptMatcher` needs the attempts of an order together. Rows come sorted by their references, so those that share a
 /// second id instead wait in a further sort. Refunds come last: see `LiveOrders` and `RefundTotals`.
 final class ImportPlan {
+    private static let twoTables =
+        ". If two tables have the same ids, import each by itself, and give one a --reference-prefix"
     private static let bytesPerBatch = 4 << 20
     /// So many rows are matched together. The attempts of one order stay together up to the larger number.
     private static let rowsPerPart = (usual: 1_000, most: 20_000)
@@ -20,7 +22,7 @@ final class ImportPlan {
     private(set) var warnings = RowRemarks()
     /// Rows that are new, that repeat another row, and that the cluster has.
     private(set) var (payments, repeated, known) = (0, 0, 0)
-    /// The labels that say fraud; those that are left out for their time; those whose names no payment can have.
+    /// The labels that say fraud; those that are left out for their time; those whose names no payment has.
     private(set) var (frauds, labelsNotKnown, unknownLabels) = (0, 0, 0)
     private let sorted = DiskSort()
     private let target: ImportTarget
@@ -30,13 +32,13 @@ final class ImportPlan {
     /// Equal rows without a name: their id, the file of the last, how many that has had, and the most of any file.
     private var twins: (id: TransactionID, source: Int, count: UInt128, most: UInt128)?
 
-    /// Rows that are newer than all that the cluster has can only find their references taken. They come in random order,
-    /// so only so many are asked about, unless one is.
-    private var spotChecks = 1_000
+    /// See `ReferenceScout`.
     private var areScoutedFree = false
 
     /// Lines for `POST /outcomes`: what rows know and their live payments lack.
     let outcomes = DiskSort()
+    /// Lines for `POST /import` that name the payments of rows which the cluster has. Another import may have stored them.
+    let stored = DiskSort()
     private let bySecondID = DiskSort()
     private let refunds = DiskSort()
     private var liveOrders: LiveOrders
@@ -46,6 +48,12 @@ final class ImportPlan {
     private var part: [PlannedRow] = []
     private var matcher = AttemptMatcher()
     private let separate: SeparateLabels
+    private var earlierLabels = EarlierLabels()
+    /// The name of the first label that no payment has.
+    private(set) var unknownName: String?
+
+    /// Whether labels were given apart from payments, and none of them has found one.
+    var areAllLabelsUnknown: Bool { unknownLabels > 0 && unknownLabels == separate.count }
 
     var lines: Int { sorted.count }
 
@@ -80,7 +88,11 @@ final class ImportPlan {
         }
         try await match(first: part.count, ask)
         if let client { try await addRefundTotals(client) }
-        while let (names, labels) = try separate.nextUnassigned() { try await add(labels, named: names, client) }
+        while let (names, labels) = try separate.nextUnassigned() {
+            try await add(labels, named: names, client)
+            if earlierLabels.isFull { try await addEarlierLabels(ask) }
+        }
+        try await addEarlierLabels(ask)
     }
 
     /// Gives each row to `body`, and matches those that it queues.
@@ -172,8 +184,11 @@ final class ImportPlan {
                 ? "a label names the reference '\(name)', which an earlier payment has too"
                 : "an earlier row has the id '\(name)' too, and is another payment; a number that payments share belongs "
                     + "in --column fields.order=NAME"
-            try sources[payment.source].invalid.add(
-                reason, line: payment.line, cells: String(decoding: payment.cells, as: UTF8.self))
+            try refuse(payment, reason)
+            return nil
+        }
+        guard isSameFile || !payment.isPaid || !first.isPaid else {
+            try refuse(payment, "another file has the reference '\(name)' for another payment" + Self.twoTables)
             return nil
         }
         warnings.add("another row has the reference '\(name)', so this one is imported without it", at: place(payment))
@@ -185,14 +200,17 @@ final class ImportPlan {
         return true
     }
 
+    private func refuse(_ payment: StagedPayment, _ reason: String) throws(TableError) {
+        try sources[payment.source].invalid.add(
+            reason, line: payment.line, cells: String(decoding: payment.cells, as: UTF8.self))
+    }
+
     private func isInDoubt(_ payment: StagedPayment) -> Bool {
         // The cluster compares the whole content of a row that has its own id.
         guard let newest = target.newest, !payment.isIDGiven else { return false }
         if payment.microseconds <= newest || !payment.earlierIDs.isEmpty || payment.isRefundTotal { return true }
         guard !payment.attempt.names.isEmpty else { return false }
-        if target.isJustAfterNewest(payment.microseconds) { return !(payment.isScouted && areScoutedFree) }
-        spotChecks -= 1
-        return spotChecks >= 0
+        return !(payment.isScouted && areScoutedFree)
     }
 
     private func match(first count: Int, _ ask: AttemptMatcher.Ask) async throws {
@@ -222,6 +240,10 @@ final class ImportPlan {
         try add(payment, isNew: false, isStored: row.isNew)
         guard row.isNew else { return }
         known += 1
+        try stored.add(Array((#"{"stored":"\#(id)"}"# + "\n").utf8), key: DiskSort.Key(UInt64(stored.count), 0, 0, 0))
+        if row.hasOtherAmount {
+            warnings.add("the cluster has '\(id)' with another amount, and keeps that", at: place(payment))
+        }
         if match.hasProviderReference == true, let name = row.freeID {
             warnings.add(
                 "the stored payment has two ids already, so '\(name.shown)' is not stored, and will not find it",
@@ -236,7 +258,9 @@ final class ImportPlan {
 
     private func add(unmatched row: PlannedRow) throws(TableError) {
         var payment = row.payment
-        if !row.taken.isEmpty { spotChecks = .max }
+        guard !row.collides else {
+            return try refuse(payment, "the cluster has the reference '\(payment.reference.shown)' for another payment" + Self.twoTables)
+        }
         if payment.isRefundTotal, row.taken.contains(payment.reference) {
             warnings.add(
                 "the cluster has '\(payment.reference.shown)' with another amount or time, and keeps that",
@@ -303,14 +327,24 @@ final class ImportPlan {
             else { continue }
             return try add(labels, ofEarlier: name)
         }
-        try add(labels, ofEarlier: names[0])
+        let named = EarlierLabels.Named(name: names[0], labels: labels)
+        guard TransactionID(names[0]) != nil || ImportRows.fault(ofReference: names[0]) == nil else { return drop(named) }
+        if client == nil { try add(labels, ofEarlier: names[0]) } else { earlierLabels.add(named) }
+    }
+
+    private func addEarlierLabels(_ ask: AttemptMatcher.Ask) async throws {
+        let (known, unknown) = try await exchange(&earlierLabels, with: EarlierLabels()).sorted(ask: ask)
+        for named in known { try add(named.labels, ofEarlier: named.name) }
+        unknown.forEach(drop)
+    }
+
+    private func drop(_ named: EarlierLabels.Named) {
+        unknownLabels += named.labels.count
+        unknownName = unknownName ?? named.name
     }
 
     private func add(_ labels: [StagedLabel], ofEarlier name: String) throws(TableError) {
         let id = TransactionID(name)
-        guard id != nil || ImportRows.fault(ofReference: name) == nil else {
-            return unknownLabels += labels.count
-        }
         for label in labels { try add(label, label.json(id: id, reference: id == nil ? name : nil), from: 0, order: 0) }
     }
 

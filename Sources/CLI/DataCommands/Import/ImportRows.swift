@@ -109,8 +109,14 @@ final class ImportRows {
         } else if row.id == nil, row.microseconds <= target.newest ?? .min {
             payment.earlierIDs = [row.idInReplay]
         }
+        if given == nil, row.id == nil, row.reference?.contains(" ") == true, row.microseconds <= target.newest ?? .min {
+            // Release 0.5.0 took it for words.
+            var unnamed = row
+            unnamed.reference = nil
+            payment.earlierIDs.append(unnamed.idByMeaning)
+        }
         try label(&payment, row, hasTimes: table.has(.labelledAt))
-        if given == nil, payment.attempt.names == [payment.reference], target.isJustAfterNewest(row.microseconds) {
+        if given == nil, payment.attempt.names == [payment.reference], row.microseconds > target.newest ?? .max {
             payment.isScouted = scout.add(payment)
         }
         payment.cells = Array(table.invalid.cells(cells).utf8)
@@ -138,6 +144,12 @@ final class ImportRows {
         // An id beside a reference is stored only as an own field, but a live payment may have it.
         if payment.attempt.own.isEmpty, let id = row.id, id != payment.reference, Self.fault(ofReference: id) == nil {
             payment.attempt.own = id
+        }
+        if target.newest != nil, payment.attempt.own.isEmpty, let name = row.possibleReference, name != payment.reference,
+            Self.fault(ofReference: name) == nil
+        {
+            payment.attempt.own = payment.reference
+            payment.attempt.shared = name
         }
         payment.attempt.outcome = row.outcome?.name ?? ""
         payment.attempt.outcomeCode = row.outcomeCode ?? ""

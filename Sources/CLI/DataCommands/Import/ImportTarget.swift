@@ -11,12 +11,6 @@ struct ImportTarget {
     /// The time of its newest payment; nil if it has none.
     private(set) var newest: Int64?
 
-    /// Whether a row of this time is newer than all payments of the cluster, but may still be one of them by its reference.
-    func isJustAfterNewest(_ microseconds: Int64) -> Bool {
-        guard let newest else { return false }
-        return microseconds > newest && microseconds <= newest + StagedPayment.sameTimeMicroseconds
-    }
-
     /// An empty cluster, for a dry run.
     init() {}
 

@@ -41,6 +41,7 @@ final class SeparateLabels {
     private let positions = DiskMultimap()
 
     var isEmpty: Bool { rows.isEmpty }
+    var count: Int { keys.count }
 
     func add(_ row: LabelRow) throws(TableError) {
         _ = try Self.staged(row)

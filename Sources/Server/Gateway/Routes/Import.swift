@@ -8,7 +8,7 @@ import Services
 
 extension Route {
     static let imports: [Route] = [
-        Route(.POST, "/import", .operator, query: ["name"], body: .lines) { try await $0.postImport($1) },
+        Route(.POST, "/import", .operator, query: ["name", "dry_run"], body: .lines) { try await $0.postImport($1) },
         Route(.POST, "/import/matches", .operator, body: .lines, keeps: .nothing) {
             try await $0.postImportMatches($1)
         },
@@ -33,6 +33,7 @@ extension Responder {
 
     func postImport(_ request: Request) async throws -> Reply {
         let name = try request.query.value("name", ImportName.fault) { ImportName.isValid($0) ? $0 : nil }
+        let isDryRun = try request.query.isDryRun()
         let receipt = try await batch { [self] in
             var lines = ImportLines(parser: parser, now: nowMicroseconds)
             try request.body.withUnsafeReadableBytes { body throws(Problem) in try lines.read(body) }
@@ -40,9 +41,10 @@ extension Responder {
             lines.chooseNames(stored: stored)
             var payments = lines.payments
             try await services.entrance.admit(&payments, for: .history)
+            let labels = lines.labels(stored: try await ids(of: lines.names))
+            guard !isDryRun else { return try await services.imports.dryRun(payments, labels: labels.map(\.label)) }
             var receipt = try await services.imports.importBatch(
-                payments, labels: lines.labels(stored: try await ids(of: lines.names)), name: name,
-                author: request.author)
+                payments, labels: labels, stored: lines.storedPayments, name: name, author: request.author)
             let warnings = payments.warningsByField.map { InputFault(field: $0.field, detail: $0.reason) }
             if !warnings.isEmpty { receipt.warnings = warnings }
             let times = lines.payments.map(\.transaction.occurredAtMicroseconds)
@@ -87,6 +89,8 @@ func readImportLines(
 private struct ImportLines {
     private var parser: TransactionParser
     private(set) var payments: [SubmittedTransaction] = []
+    /// Further payments of the import, which the cluster has already.
+    private(set) var storedPayments: [TransactionID] = []
     /// Without their ids.
     private var labels: [ImportedLabel<ProposedLabel>] = []
     /// One for each label.
@@ -133,12 +137,12 @@ private struct ImportLines {
 
     private mutating func add(_ line: UnsafeRawBufferPointer) throws(TransactionParserError) {
         // A failed attempt to read a payment is slow, and the command writes this field first.
-        if line.starts(with: #"{"label":"#.utf8), try addLabel(line) { return }
+        if line.starts(with: #"{"label":"#.utf8) || line.starts(with: #"{"stored":"#.utf8), try addOther(line) { return }
         let payment: SubmittedTransaction
         do {
             payment = try parser.parse(line, nowMicroseconds: now)
         } catch {
-            guard case .fields = error, try addLabel(line) else { throw error }
+            guard case .fields = error, try addOther(line) else { throw error }
             return
         }
         guard payment.id != nil else { throw Self.required("transaction_id") }
@@ -146,9 +150,16 @@ private struct ImportLines {
         payments.append(payment)
     }
 
-    /// False if the line has no field `label`.
-    private mutating func addLabel(_ line: UnsafeRawBufferPointer) throws(TransactionParserError) -> Bool {
+    /// False if the line has neither the field `label` nor only the field `stored`.
+    private mutating func addOther(_ line: UnsafeRawBufferPointer) throws(TransactionParserError) -> Bool {
         let document = try StrictDocument.read(line, maxBytes: parser.maxDocumentBytes)
+        if document.members.map(\.name) == ["stored"] {
+            guard case .string(let text) = document.members[0].value, let id = TransactionID(text) else {
+                throw .fields([InvalidField(field: "stored", reason: "must be a transaction_id")])
+            }
+            storedPayments.append(id)
+            return true
+        }
         guard document.members.contains(where: { $0.name == "label" }) else { return false }
         var fields = DocumentFields(document)
         let name = fields.paymentName()

@@ -24,9 +24,9 @@ public struct ImportCandidate: Sendable, Equatable {
         (self.line, self.ids, self.occurredAtMicroseconds) = (line, ids, occurredAtMicroseconds)
     }
 
-    /// Whether it describes the payment that has its reference.
-    fileprivate func describes(_ stored: Transaction) -> Bool {
-        guard kind == stored.eventKind, amount == stored.amount,
+    /// Whether it describes the payment that has its reference, except perhaps for the size of the amount.
+    fileprivate func resembles(_ stored: Transaction) -> Bool {
+        guard kind == stored.eventKind, amount.currency == stored.amount.currency,
             abs(occurredAtMicroseconds - stored.occurredAtMicroseconds) <= Self.toleranceMicroseconds
         else { return false }
         return userID == nil || stored.userID.isEmpty || userID == stored.userID
@@ -62,25 +62,29 @@ extension ImportService {
         let found = try await coordinator.query(.linearizable) {
             try await $0.payments(wanted, atLeast: $1, deadline: $2)
         }
+        var holdersOfTaken: [ImportMatches.Known] = []
         for (row, id, isFree) in named {
             // It may have been erased between the queries.
             guard let payment = try content(of: id, in: found) else { continue }
-            if isFree || row.describes(payment) {
-                var known = ImportMatches.Known(line: row.line, transactionID: id.description)
-                known.occurredAt = RFC3339.text(payment.occurredAtMicroseconds)
-                known.outcome = payment.outcome
-                if isFree {
-                    known.isReferenceFree = true
-                } else {
-                    known.references = payment.references
-                    known.userID = payment.userID.isEmpty ? nil : payment.userID
-                }
-                known.hasProviderReference = payment.providerReference != nil
+            var known = ImportMatches.Known(line: row.line, transactionID: id.description)
+            known.occurredAt = RFC3339.text(payment.occurredAtMicroseconds)
+            known.outcome = payment.outcome
+            known.hasProviderReference = payment.providerReference != nil
+            if isFree {
+                known.isReferenceFree = true
+            } else {
+                known.references = payment.references
+                known.userID = payment.userID.isEmpty ? nil : payment.userID
+            }
+            if isFree || row.resembles(payment) && row.amount == payment.amount {
                 matches.known.append(known)
             } else {
-                matches.takenReferences.append(row.line)
+                known.differsOnlyInAmount = row.resembles(payment)
+                holdersOfTaken.append(known)
             }
         }
+        matches.takenReferences = holdersOfTaken.map(\.line)
+        matches.holders = holdersOfTaken.isEmpty ? nil : holdersOfTaken
         matches.known.sort { $0.line < $1.line }
         return matches
     }

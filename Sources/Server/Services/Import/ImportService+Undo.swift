@@ -1,6 +1,7 @@
 public import API
 import Basics
 public import Coordinator
+import Detection
 import Ledger
 import LedgerStore
 
@@ -13,6 +14,24 @@ extension ImportService {
             throw .conflict(code: .undoUnderWay, detail: "nothing of this batch was imported")
         }
         return name ?? "unnamed-\(RFC3339.text(coordinator.clock.now).prefix(10))"
+    }
+
+    /// Notes those that another import has stored, so that its undo keeps them. Returns the entry, if there is one.
+    func claim(
+        _ payments: [TransactionID], _ labels: [ProposedLabel], forImport name: String
+    ) async throws(BackendError) -> UInt64? {
+        guard !payments.isEmpty || !labels.isEmpty, coordinator.known(\.clusterVersion) >= ImportClaims.kind.since else {
+            return nil
+        }
+        let claims = try await coordinator.query(.linearizable) {
+            try await $0.claims(ofImport: name, payments: payments, labels: labels, atLeast: $1, deadline: $2)
+        }
+        guard !claims.isEmpty else { return nil }
+        let made = try await coordinator.change(ImportClaims(name: name, claims: claims))
+        guard made.outcome == .changed else {
+            throw .conflict(code: .undoUnderWay, detail: "send this batch again when the undo has ended")
+        }
+        return made.index
     }
 
     /// - Parameter cursor: the last entry of the last import on the page before.

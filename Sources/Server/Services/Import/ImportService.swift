@@ -16,9 +16,10 @@ public struct ImportService: LedgerService {
     ///
     /// - Parameters:
     ///   - payments: each has an id.
+    ///   - stored: further payments of the import, which the cluster has already.
     ///   - name: see `ImportName`. Requests without one are an import for each day.
     public func importBatch(
-        _ payments: [SubmittedTransaction], labels: [ImportedLabel<ProposedLabel>], name: String? = nil, author: Author
+        _ payments: [SubmittedTransaction], labels: [ImportedLabel<ProposedLabel>], stored: [TransactionID] = [], name: String? = nil, author: Author
     ) async throws(BackendError) -> ImportReceipt {
         let courses = payments.map(\.importedCourse)
         var name: String? = try await admit(name, by: author)
@@ -79,6 +80,11 @@ public struct ImportService: LedgerService {
         receipt.erased = outcome.erased > 0 ? outcome.erased : nil
         (receipt.labels, receipt.unknownLabels) = (outcome.labels, outcome.unknownLabels)
         receipt.unchangedLabels = labels.count - outcome.labels - outcome.unknownLabels
+        if let name {
+            let repeated = stored + (receipt.duplicates > 0 ? records.map(\.id) : [])
+            let unchanged = receipt.unchangedLabels > 0 ? labels.map(\.label) : []
+            index = max(index, try await claim(repeated, unchanged, forImport: name) ?? 0)
+        }
         receipt.logIndex = index
         receipt.name = name
         return receipt

@@ -14,6 +14,7 @@ public struct ControlState: Sendable, Equatable {
         ChangeList<DeliveryChange>.self, ChangeList<BackupNote>.self, TrainingNote.self, VersionChange.self,
         CounterFill.self, BlockSetting.self, RecordSweep.self, RecallStep.self, ShardVote.self, ImportDeletion.self,
         RebuildStep.self, JobBookmark.self, TokenUseReport.self, PayeeErasure.self, CellErasure.self, RowUpgrade.self,
+        ImportClaims.self,
     ]
 
     /// The version whose formats and computations all nodes use.

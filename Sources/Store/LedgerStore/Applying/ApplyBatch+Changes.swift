@@ -38,6 +38,9 @@ extension ApplyBatch {
             try RowUpgrader(step: step, connection: connection, sealer: links.sealer).run()
         }
         if let removal = change as? DeadLetterRemoval { try connection.deleteDeadLetters(at: removal.positions) }
+        if let claims = change as? ImportClaims, let entry = entries.last {
+            try connection.insert(claims, at: entry.index, time: entry.time)
+        }
         if let deletion = change as? ImportDeletion { return try connection.delete(deletion) }
         switch change as? PrivacyChange {
         case .expire(let expiry):

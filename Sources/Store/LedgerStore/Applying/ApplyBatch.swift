@@ -394,7 +394,7 @@ extension ApplyBatch {
 }
 
 extension Command {
-    /// Nil unless it deletes stored rows or writes them again.
+    /// Nil unless it deletes stored rows, writes them again, or depends on them.
     fileprivate var rewrite: (any Change)? {
         guard case .change(_, _, let change) = self else { return nil }
         switch (change as? PrivacyChange, change as? KeyChange) {
@@ -402,7 +402,7 @@ extension Command {
         default: break
         }
         switch change {
-        case is DeadLetterRemoval, is ImportDeletion, is PayeeErasure, is RowUpgrade: return change
+        case is DeadLetterRemoval, is ImportDeletion, is ImportClaims, is PayeeErasure, is RowUpgrade: return change
         default: return nil
         }
     }

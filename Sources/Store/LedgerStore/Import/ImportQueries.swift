@@ -32,11 +32,15 @@ extension LedgerStore {
             ).first
             guard summary != nil else { return (nil, applied) }
             summary?.heldPayments = try connection.paymentCount(of: heldUsers, inImport: name)
+            let sharing = try connection.sharing(ofImport: name)
+            summary?.sharedPayments = sharing.payments
+            summary?.sharedWith = sharing.imports
             return (summary, applied)
         }
     }
 
-    /// Completes the step with the next entry of its import, and with the payments of that entry that no hold keeps.
+    /// Completes the step with the next entry of its import, and with the payments of that entry that no hold and no other
+    /// import keeps.
     public func nextDeletion(_ blank: ImportDeletion, atLeast: LogIndex) async throws -> ImportDeletion {
         try await read(atLeast: atLeast, deadline: .now + .seconds(5)) { connection in
             let applied = try connection.query("SELECT applied_index FROM ledger").index(0, 0)
@@ -84,11 +88,16 @@ extension PostgresConnection {
         guard next.rowCount > 0 else { return deletion }
         deletion.entry = try next.bits(0, 0)
         guard !next.isNull(0, 1) else { return deletion }
+        let claims = try importClaims()
         let rows = try query(
             """
-            SELECT t.id, r.key FROM transactions t
-            LEFT JOIN LATERAL (SELECT key FROM payment_references WHERE transaction_id = t.id OFFSET 0) r ON true
-            WHERE t.log_index = $1 AND t.occurred_at BETWEEN $2 AND $3 AND t.user_key <> ALL($4) ORDER BY t.id, r.key
+            SELECT t.id, r.key FROM (
+                SELECT id, user_key FROM transactions t WHERE log_index = $1 AND occurred_at BETWEEN $2 AND $3
+                    AND NOT EXISTS (SELECT FROM \(claims) c WHERE origin = $1 AND transaction_id = t.id AND NOT is_label)
+                UNION ALL SELECT t.id, t.user_key FROM \(claims) c, \(LedgerStore.transaction(withID: "c.transaction_id"))
+                WHERE c.log_index = $1 AND NOT c.is_label AND t.log_index = c.origin AND \(Self.isLastClaim(in: claims))
+            ) t LEFT JOIN LATERAL (SELECT key FROM payment_references WHERE transaction_id = t.id OFFSET 0) r ON true
+            WHERE t.user_key <> ALL($4) ORDER BY t.id, r.key
             """,
             [
                 .bits(try next.bits(0, 0)), .timestamp(try next.timestamp(0, 1)), .timestamp(try next.timestamp(0, 2)),

@@ -23,6 +23,9 @@ extension ApplyBatch {
 
 extension PostgresConnection {
     private static let ofAnalyst = "LIKE '\(LabelSources.verdictPrefix)%'"
+    /// Whether the payment of the row `n` belongs to one of the customers in `$2`.
+    private static let isHeld =
+        "EXISTS (SELECT FROM \(LedgerStore.transaction(withID: "n.transaction_id")) WHERE t.user_key = ANY($2))"
 
     /// In the applier's transaction. Returns the number of deleted payments.
     func delete(_ deletion: ImportDeletion) throws(PostgresError) -> Int {
@@ -35,28 +38,54 @@ extension PostgresConnection {
             WHERE i.log_index = $1 AND b.last_at >= i.first_at AND b.first_at <= i.last_at
             """, [.bits(entry)])
         let deleted = try deletePayments(deletion.payments.map(\.id))
-        try deleteLabels(ofEntry: entry, sparing: deletion.heldUsers)
-        // The row stays for what is under a legal hold, so that the undo can be repeated after the release.
+        let held = PostgresParameter.int8Array(deletion.heldUsers.map { Int64(bitPattern: $0) })
+        let claims = try importClaims()
+        for (origin, ids) in try labelledPayments(byEntry: entry, sparing: held, claims) {
+            try deleteLabels(of: ids, inEntry: origin)
+        }
+        // The rows stay for what is under a legal hold, so that the undo can be repeated after the release.
+        if try hasImportClaims() {
+            try query(
+                "DELETE FROM import_claims n WHERE log_index = $1 AND NOT \(Self.isHeld)", [.bits(entry), held])
+        }
         try query(
             """
-            UPDATE imports i SET labels = (SELECT count(*) FROM labels WHERE log_index = $1), payments = (
+            UPDATE imports i SET labels = (
+                SELECT count(*) FROM labels n WHERE log_index = $1 AND \(Self.isHeld)
+            ) + (SELECT count(*) FROM \(claims) c WHERE log_index = $1 AND is_label), payments = (
                 SELECT count(*) FROM transactions t
-                WHERE $2 > 0 AND t.log_index = $1 AND t.occurred_at BETWEEN i.first_at AND i.last_at
-            ) WHERE log_index = $1
-            """, [.bits(entry), .int4(Int32(deletion.heldUsers.count))])
+                WHERE cardinality($2) > 0 AND t.log_index = $1 AND t.occurred_at BETWEEN i.first_at AND i.last_at
+                    AND t.user_key = ANY($2)
+            ) + (SELECT count(*) FROM \(claims) c WHERE log_index = $1 AND NOT is_label) WHERE log_index = $1
+            """, [.bits(entry), held])
         try query("DELETE FROM imports WHERE log_index = $1 AND payments + labels = 0", [.bits(entry)])
         return deleted
     }
 
-    /// Deletes the labels that the entry gave to payments of other entries, which may have come live.
-    private func deleteLabels(ofEntry entry: UInt64, sparing heldUsers: [UInt64]) throws(PostgresError) {
-        let gone = try query(
+    /// The payments that are left, and whose labels only this entry has brought. By the entry that has stored the labels.
+    private func labelledPayments(
+        byEntry entry: UInt64, sparing held: PostgresParameter, _ claims: String
+    ) throws(PostgresError) -> [(origin: UInt64, ids: [TransactionID])] {
+        let rows = try query(
             """
-            SELECT DISTINCT transaction_id FROM labels n WHERE log_index = $1
-                AND NOT EXISTS (SELECT FROM \(LedgerStore.transaction(withID: "n.transaction_id")) WHERE t.user_key = ANY($2))
-            """, [.bits(entry), .int8Array(heldUsers.map { Int64(bitPattern: $0) })])
-        guard gone.rowCount > 0 else { return }
-        let ids = try gone.mapRows { row throws(PostgresError) in try gone.id(row, 0) }
+            SELECT DISTINCT origin, transaction_id FROM (
+                SELECT log_index AS origin, transaction_id FROM labels l WHERE log_index = $1 AND NOT EXISTS (
+                    SELECT FROM \(claims) c WHERE origin = $1 AND transaction_id = l.transaction_id AND is_label)
+                UNION ALL SELECT origin, transaction_id FROM \(claims) c
+                WHERE log_index = $1 AND is_label AND \(Self.isLastClaim(in: claims))
+            ) n WHERE NOT \(Self.isHeld) ORDER BY 1, 2
+            """, [.bits(entry), held])
+        var groups: [(origin: UInt64, ids: [TransactionID])] = []
+        for row in 0..<rows.rowCount {
+            let origin = try rows.bits(row, 0)
+            if groups.last?.origin != origin { groups.append((origin, [])) }
+            groups[groups.count - 1].ids.append(try rows.id(row, 1))
+        }
+        return groups
+    }
+
+    /// The payments stay. They are of other entries, and may have come live, or another import keeps them.
+    private func deleteLabels(of ids: [TransactionID], inEntry entry: UInt64) throws(PostgresError) {
         let parameters: [PostgresParameter] = [.uuidArray(ids.map(\.rawValue)), .bits(entry)]
         try removeCopies(parameters)
         try query("DELETE FROM labels WHERE transaction_id = ANY($1) AND log_index = $2", parameters)

@@ -59,7 +59,7 @@ extension LedgerTable {
         case .references: .transactionID
         case .streamOffsets: nil
         case .labels, .detectionChanges, .deadLetters, .alerts, .alertReviews, .auditLog, .outcomes, .counterFills,
-            .amendments, .imports:
+            .amendments, .imports, .importClaims:
             .logIndex
         }
     }
@@ -78,7 +78,7 @@ extension LedgerTable {
     fileprivate var rowBytes: String {
         switch self {
         case .transactions: "greatest(400, 150 + octet_length(body))"
-        case .idempotencyKeys, .labels, .streamOffsets, .alerts, .references, .outcomes, .counterFills, .tombstones:
+        case .idempotencyKeys, .labels, .streamOffsets, .alerts, .references, .outcomes, .counterFills, .tombstones, .importClaims:
             "150"
         case .imports: "300"
         case .detectionChanges: "150 + octet_length(change)"
