@@ -230,7 +230,8 @@ let package = Package(
         .module(
             "Server/Node",
             [
-                "Gateway", "StateTransfer", "CCrashReport", "Backup", "CMemoryKeeper", "CMaxMind", "CSystemd", logging, metrics,
+                "Gateway", "StateTransfer", "CCrashReport", "Backup", "CMemoryKeeper", "CMaxMind", "CSystemd", logging,
+                metrics,
                 signals, yams, lifecycle, nioCore, nioSSL,
             ], optimised: .never),
         // The commands are several modules, so that a build can compile some beside the node and beside each other.

@@ -28,7 +28,9 @@ struct EncodingGuess {
         if !isLast, text.dropLast(3).allSatisfy({ $0 < 0x80 }) { return "UTF-8" }
         let phrases = phrasesBeyondASCII(in: text)
         // A file that is partly UTF-8 is refused at its first other line.
-        if 2 * phrases.count(where: { String(validating: $0, as: UTF8.self) != nil }) >= max(phrases.count, 1) { return "UTF-8" }
+        if 2 * phrases.count(where: { String(validating: $0, as: UTF8.self) != nil }) >= max(phrases.count, 1) {
+            return "UTF-8"
+        }
         return certainName(ofWords: [space] + phrases.flatMap { $0 + [space] })
     }
 
@@ -57,8 +59,12 @@ struct EncodingGuess {
     /// The best first.
     private static func all(for text: ArraySlice<UInt8>) -> [EncodingGuess] {
         var found = [redoubt_encoding_guess](repeating: redoubt_encoding_guess(), count: 32)
-        let count = text.withUnsafeBytes { redoubt_detect_encoding($0.baseAddress, Int32(clamping: $0.count), &found, 32) }
-        return found.prefix(Int(count)).map { EncodingGuess(name: String(cString: $0.name), confidence: Int($0.confidence)) }
+        let count = text.withUnsafeBytes {
+            redoubt_detect_encoding($0.baseAddress, Int32(clamping: $0.count), &found, 32)
+        }
+        return found.prefix(Int(count)).map {
+            EncodingGuess(name: String(cString: $0.name), confidence: Int($0.confidence))
+        }
     }
 
     /// Each once. A phrase is a run of letters and spaces.

@@ -79,7 +79,8 @@ public final class TextDecoder {
         var length: Int32 = 0
         let head = Array(piece.prefix(4))
         // The mark of UTF-7 is plain ASCII, with which a text may begin by chance.
-        guard head.contains(where: { $0 >= 0x80 }), let name = redoubt_marked_encoding(head, Int32(head.count), &length),
+        guard head.contains(where: { $0 >= 0x80 }),
+            let name = redoubt_marked_encoding(head, Int32(head.count), &length),
             use(String(cString: name))
         else { return piece }
         return piece.dropFirst(Int(length))

@@ -34,7 +34,8 @@ struct ConnectionFault {
         return .unreachable(endpoint, proxy.map { "the proxy \($0): \(reason)" } ?? reason)
     }
 
-    private static func errorAfterRequest(_ code: CURLcode, _ message: String, _ endpoint: HTTPSEndpoint) -> HTTPSError {
+    private static func errorAfterRequest(_ code: CURLcode, _ message: String, _ endpoint: HTTPSEndpoint) -> HTTPSError
+    {
         switch code {
         case CURLE_OPERATION_TIMEDOUT: .timeout(endpoint)
         case CURLE_WEIRD_SERVER_REPLY, CURLE_UNSUPPORTED_PROTOCOL: .malformed(endpoint, message)

@@ -54,7 +54,9 @@ package final class FailoverProber: @unchecked Sendable {
         for endpoint in endpoints {
             try await withThrowingDiscardingTaskGroup { [client] group in
                 for _ in 0..<Self.warmConnections {
-                    group.addTask { _ = try await client.request(health, to: endpoint, timeout: .seconds(10), over: .kept) }
+                    group.addTask {
+                        _ = try await client.request(health, to: endpoint, timeout: .seconds(10), over: .kept)
+                    }
                 }
             }
         }

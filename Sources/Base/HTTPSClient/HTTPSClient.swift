@@ -103,7 +103,8 @@ package final class HTTPSClient: Sendable {
         reading: Transfer.Reading
     ) throws(HTTPSError) -> Transfer {
         let proxy = try proxies.server(for: endpoint, at: connection.address)
-        let trusted = endpoint.isEncrypted ? try authorities.withLock { own throws(HTTPSError) in try own.current() } : nil
+        let trusted =
+            endpoint.isEncrypted ? try authorities.withLock { own throws(HTTPSError) in try own.current() } : nil
         let host = connection.address ?? endpoint.host
         let target = host.contains(":") ? "[\(host)]:\(endpoint.port)" : "\(host):\(endpoint.port)"
         let fault = ConnectionFault(
@@ -130,7 +131,8 @@ extension Transfer {
     fileprivate func set(_ request: HTTPSRequest, _ body: ByteBuffer?) throws(HTTPSError) {
         var lines = request.fields.map { $1.isEmpty ? "\($0);" : "\($0): \($1)" }
         // libcurl passes line ends on, and a path without its slash could name another host.
-        guard request.path.hasPrefix("/"), !lines.contains(where: { $0.utf8.contains { $0 < 0x20 && $0 != 0x09 } }) else {
+        guard request.path.hasPrefix("/"), !lines.contains(where: { $0.utf8.contains { $0 < 0x20 && $0 != 0x09 } })
+        else {
             throw .unreachable(endpoint, "the request has an invalid path, or a control character in a header")
         }
         // A name without a value keeps libcurl from adding its own.
@@ -141,7 +143,9 @@ extension Transfer {
         set(CURLOPT_HTTP_VERSION, CURL_HTTP_VERSION_1_1)
         set(CURLOPT_CUSTOMREQUEST, request.method)
         if request.method == "HEAD" { return set(CURLOPT_NOBODY, 1) }
-        guard let body, body.readableBytes > 0 else { return request.method == "GET" ? () : set(CURLOPT_COPYPOSTFIELDS, "") }
+        guard let body, body.readableBytes > 0 else {
+            return request.method == "GET" ? () : set(CURLOPT_COPYPOSTFIELDS, "")
+        }
         set(CURLOPT_POSTFIELDSIZE, body.readableBytes)
         body.withUnsafeReadableBytes { redoubt_curl_set_pointer(handle, CURLOPT_COPYPOSTFIELDS, $0.baseAddress) }
     }
@@ -150,7 +154,8 @@ extension Transfer {
     fileprivate func trust(_ pem: [UInt8], andSystem: Bool) {
         pem.withUnsafeBytes { bytes in
             var blob = curl_blob(
-                data: UnsafeMutableRawPointer(mutating: bytes.baseAddress), len: bytes.count, flags: UInt32(CURL_BLOB_COPY))
+                data: UnsafeMutableRawPointer(mutating: bytes.baseAddress), len: bytes.count,
+                flags: UInt32(CURL_BLOB_COPY))
             redoubt_curl_set_pointer(handle, CURLOPT_CAINFO_BLOB, &blob)
         }
         redoubt_curl_set_pointer(handle, CURLOPT_CAINFO, nil)

@@ -26,7 +26,7 @@ package enum HTTPSError: Error, Sendable, CustomStringConvertible {
     package var description: String {
         switch self {
         case .unreachable(let endpoint, let reason), .connection(let endpoint, let reason):
- "\(endpoint): no connection (\(reason))"
+            "\(endpoint): no connection (\(reason))"
         case .handshake(let endpoint, let reason, _): "\(endpoint): \(reason)"
         case .timeout(let endpoint): "\(endpoint): no answer in time"
         case .malformed(let endpoint, let reason): "\(endpoint): not a valid answer (\(reason))"

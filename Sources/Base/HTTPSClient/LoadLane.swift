@@ -45,7 +45,9 @@ package final class LoadLane: ChannelInboundHandler, @unchecked Sendable {
         let lanes = (0..<count).map { LoadLane(to: endpoints[$0 % endpoints.count], tls: tls) }
         // One timer for all, because one for each request would cost more than sending it.
         let watch = loop.scheduleRepeatedTask(initialDelay: .seconds(1), delay: .seconds(1)) { _ in
-            for lane in lanes where lane.waiting != nil && lane.sentAt + timeout < .now() { lane.end(.timeout(lane.endpoint)) }
+            for lane in lanes where lane.waiting != nil && lane.sentAt + timeout < .now() {
+                lane.end(.timeout(lane.endpoint))
+            }
         }
         defer {
             watch.cancel()
@@ -97,7 +99,8 @@ package final class LoadLane: ChannelInboundHandler, @unchecked Sendable {
             .channelOption(.tcpOption(.tcp_nodelay), value: 1)
             .channelInitializer { [self] channel in
                 channel.eventLoop.makeCompletedFuture {
-                    let encryption = try NIOSSLClientHandler(context: tls, serverHostname: isNumeric ? nil : endpoint.host)
+                    let encryption = try NIOSSLClientHandler(
+                        context: tls, serverHostname: isNumeric ? nil : endpoint.host)
                     try channel.pipeline.syncOperations.addHandlers(encryption, BareResponseDecoder(), self)
                 }
             }.connect(host: endpoint.host, port: endpoint.port).get()

@@ -45,7 +45,8 @@ final class Transfer: @unchecked Sendable {
         redoubt_curl_set_pointer(handle, CURLOPT_ERRORBUFFER, message.baseAddress)
         if reading == .raw { set(CURLOPT_HTTP_TRANSFER_DECODING, 0) }
         redoubt_curl_set_callbacks(
-            handle, Unmanaged.passUnretained(self).toOpaque(), { context, _, _, _, _ in Transfer.of(context).willSend() },
+            handle, Unmanaged.passUnretained(self).toOpaque(),
+            { context, _, _, _, _ in Transfer.of(context).willSend() },
             { Transfer.of($3).received(headLine: UnsafeRawBufferPointer(start: $0, count: $2)) },
             { Transfer.of($3).received(body: UnsafeRawBufferPointer(start: $0, count: $2)) })
     }
@@ -125,7 +126,9 @@ final class Transfer: @unchecked Sendable {
             response = HTTPSResponse(status: line.split(separator: " ").dropFirst().first.flatMap { Int($0) } ?? 0)
         } else if let colon = line.firstIndex(of: ":"), !hasHead {
             let value = line[colon...].dropFirst().drop(while: \.isWhitespace)
-            if line[..<colon].allSatisfy(\.isASCII) { response.headers.add(name: "\(line[..<colon])", value: "\(value)") }
+            if line[..<colon].allSatisfy(\.isASCII) {
+                response.headers.add(name: "\(line[..<colon])", value: "\(value)")
+            }
         } else if line.isEmpty, response.status >= 200 {
             hasHead = true
             if reading == .head { limit(toMilliseconds: Self.spareMilliseconds) }

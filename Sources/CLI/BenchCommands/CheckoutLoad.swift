@@ -39,7 +39,8 @@ final class CheckoutLoad: @unchecked Sendable {
     }
 
     func run(connections: Int) async throws -> CheckoutBenchResult {
-        _ = try await LoadLane.onEach(of: connections, to: cluster.endpoints, trustedBy: cluster.client) { lane, opened in
+        _ = try await LoadLane.onEach(of: connections, to: cluster.endpoints, trustedBy: cluster.client) {
+            lane, opened in
             // Time for every connection to claim its first request.
             await self.post(over: lane, began: opened + .milliseconds(100))
         }

@@ -41,7 +41,8 @@ struct IngestLoad: Sendable {
     func post(
         batchSize: Int?, connections: Int, seconds: Double, isDirect: Bool = false, rate: Double? = nil
     ) async throws -> Phase {
-        let results = try await LoadLane.onEach(of: connections, to: cluster.endpoints, trustedBy: cluster.client) { lane, began in
+        let results = try await LoadLane.onEach(of: connections, to: cluster.endpoints, trustedBy: cluster.client) {
+            lane, began in
             var phase = await post(
                 over: lane, batchSize: batchSize, isDirect: isDirect,
                 period: rate.map { .seconds(Double(connections) / $0) }, until: began + .seconds(seconds))

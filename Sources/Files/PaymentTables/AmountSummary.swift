@@ -80,7 +80,10 @@ struct AmountSummary {
 
     /// Few shops have a usual order of 500 without cents, but many have one of 5.00.
     var areLikelyMinorUnits: Bool {
-        !hasWrittenDecimals && tallies.contains { $0.decimals > 0 && $0.median >= 500 * $0.unit && !Self.usuallyWhole.contains("\($0.currency)") }
+        !hasWrittenDecimals
+            && tallies.contains {
+                $0.decimals > 0 && $0.median >= 500 * $0.unit && !Self.usuallyWhole.contains("\($0.currency)")
+            }
     }
 
     /// Nil unless the amounts may be minor units.

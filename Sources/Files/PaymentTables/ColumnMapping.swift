@@ -146,7 +146,9 @@ extension ColumnMapping {
                     }
                 }
             case "minor_digits":
-                for (code, digits) in try Self.pairs(node, key) { try set(minorDigits: try Self.text(digits, code), of: code) }
+                for (code, digits) in try Self.pairs(node, key) {
+                    try set(minorDigits: try Self.text(digits, code), of: code)
+                }
             case "header": file.header = try Self.texts(node, key)
             case "ignore": ignored = try Self.texts(node, key)
             default: try set(key, try Self.text(node, key))
@@ -180,7 +182,8 @@ extension ColumnMapping {
         default:
             throw TableError(
                 "'\(key)' is not one of columns, constants, values, ignore, currency, time_zone, date_format, decimal, "
-                    + "minor_units, minor_digits, round, negative, reference_prefix, first_day, format, encoding, header and sheet")
+                    + "minor_units, minor_digits, round, negative, reference_prefix, first_day, format, encoding, header and sheet"
+            )
         }
     }
 

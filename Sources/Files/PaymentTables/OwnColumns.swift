@@ -39,7 +39,9 @@ struct OwnColumns {
 
     private static func namesCustomersEmail(_ key: String) -> Bool {
         key.contains("mail")
-            && key.wholeMatch(of: #/(buyer|customer|client|user|payer|shopper|guest|billing|receipt)?e?mail(address|adresse)?/#) != nil
+            && key.wholeMatch(
+                of: #/(buyer|customer|client|user|payer|shopper|guest|billing|receipt)?e?mail(address|adresse)?/#)
+                != nil
     }
 
     init(_ columns: TableColumns, _ options: ReadingOptions) {

@@ -23,7 +23,8 @@ extension PaymentTable {
 
     /// Those whose values may raise a doubt.
     var doubtfulPlaces: [Int] {
-        unreadPlaces + (isGuessed(.outcome) && table.columns.provider == nil ? table.columns[.outcome].map { [$0] } ?? [] : [])
+        unreadPlaces
+            + (isGuessed(.outcome) && table.columns.provider == nil ? table.columns[.outcome].map { [$0] } ?? [] : [])
     }
 
     /// After the last row.
@@ -56,7 +57,9 @@ extension PaymentTable {
     }
 
     private func checkUnit() {
-        guard !hasMinorUnits, table.options.mapping.hasMinorUnits == nil, let doubt = counts.amounts.doubt else { return }
+        guard !hasMinorUnits, table.options.mapping.hasMinorUnits == nil, let doubt = counts.amounts.doubt else {
+            return
+        }
         let isEstablished = table.columns.provider != nil || table.columns.isExport
         guard counts.amounts.areLikelyMinorUnits, !isEstablished else { return table.say("Warning:", doubt) }
         table.doubt(doubt + ", and otherwise --no-minor-units")
@@ -66,7 +69,9 @@ extension PaymentTable {
         guard !table.hasStatuses, !has(.course) else { return false }
         if column.place == table.columns[.outcome] { return words.count > 1 }
         let key = table.columns.keys[column.place]
-        guard !has(.outcome) || isGuessed(.outcome), !Self.otherSteps.contains(where: key.contains) else { return false }
+        guard !has(.outcome) || isGuessed(.outcome), !Self.otherSteps.contains(where: key.contains) else {
+            return false
+        }
         if Self.outcomeNames.contains(where: key.contains) {
             return words.count > 1 || column.hasGaps && !words.isSubset(of: ["0", "false", "no"])
         }

@@ -105,7 +105,8 @@ extension PaymentTable {
         } else if given == nil {
             if exchange(&counts.lastRowWithoutCurrency, with: number) != number { counts.withoutCurrency += 1 }
             if let name = table.columns[.currency].map({ reader.header[$0] }) {
-                table.doubt("\(name.shown) has no value in some rows, which would be read as \(currency); give --currency")
+                table.doubt(
+                    "\(name.shown) has no value in some rows, which would be read as \(currency); give --currency")
             }
         }
         if amount.places >= 2 || !amount.unit.isEmpty { counts.amounts.hasWrittenDecimals = true }
@@ -138,7 +139,8 @@ extension PaymentTable {
     /// For an amount that the table has in minor units.
     private func inISOUnits(_ written: PaymentRow.Money) throws(TableError) -> PaymentRow.Money {
         guard let digits = table.options.mapping.minorDigits[written.currency] else {
-            let disputed = table.columns.provider == nil ? Self.disputedAtStripe + Self.disputedAtAdyen : Self.disputedAtStripe
+            let disputed =
+                table.columns.provider == nil ? Self.disputedAtStripe + Self.disputedAtAdyen : Self.disputedAtStripe
             guard disputed.contains(written.currency) else { return written }
             let code = written.currency.description
             let doubt =

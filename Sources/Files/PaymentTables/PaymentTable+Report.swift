@@ -131,7 +131,8 @@ extension PaymentTable {
             mentions("original", "foreign", "local", "transaction")
         {
             table.doubt(
-                "if \(currency) belongs to \(name), give --column amount='\(name)', and otherwise --column currency='\(currency)'")
+                "if \(currency) belongs to \(name), give --column amount='\(name)', and otherwise --column currency='\(currency)'"
+            )
         }
     }
 

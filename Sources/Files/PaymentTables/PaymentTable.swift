@@ -173,7 +173,8 @@ public final class PaymentTable {
         payment.reference = value(
             .reference, row, "looks like words, not like an id (if it is one, name it with --column)"
         ) {
-            isGuessed(.reference) && !table.isExact && !reader.hasObjects && Self.looksLikeWords($0) && !Self.hasSerialNumber($0) ? nil : $0
+            isGuessed(.reference) && !table.isExact && !reader.hasObjects && Self.looksLikeWords($0)
+                && !Self.hasSerialNumber($0) ? nil : $0
         }
         if payment.reference == nil, let column = table.columns[.reference] ?? orderColumn {
             payment.possibleReference = try? table.text(row, column, isID: true)

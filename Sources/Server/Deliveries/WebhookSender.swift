@@ -117,7 +117,8 @@ public final class WebhookSender: Sendable {
         case is CancellationError: "was cut short"
         case is TimeLimitExceeded: "did not answer in time"
         case HTTPSError.timeout: "did not answer in time"
-        case HTTPSError.unreachable(_, let reason), HTTPSError.connection(_, let reason), HTTPSError.handshake(_, let reason, _),
+        case HTTPSError.unreachable(_, let reason), HTTPSError.connection(_, let reason),
+            HTTPSError.handshake(_, let reason, _),
             HTTPSError.malformed(_, let reason):
             "could not be reached: \(reason)"
         case let error as WebhookError: "\(error)"

@@ -158,7 +158,9 @@ extension Problem {
     init(_ fields: [InvalidField]) {
         self.init(
             .invalidFields, fields.count == 1 ? fields[0].description : "\(fields.count) fields are invalid",
-            faults: fields.prefix(TransactionBatchParser.maxReportedFaults).map { InputFault(field: $0.field, detail: $0.reason) })
+            faults: fields.prefix(TransactionBatchParser.maxReportedFaults).map {
+                InputFault(field: $0.field, detail: $0.reason)
+            })
     }
 
     /// Nil if the client has disconnected.

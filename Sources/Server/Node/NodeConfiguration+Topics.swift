@@ -57,7 +57,9 @@ extension NodeConfiguration {
         let listed = entries.map(\.source).filter { $0.name == topic }
         // The topic of payments keeps them when the list only takes its outcomes or labels out.
         let keepsPayments = !listed.isEmpty && listed.allSatisfy { $0.holds != .payments && !$0.filter.isEmpty }
-        if hasPayments || listed.isEmpty, main.source != TopicSource(name: topic) || keepsPayments { entries.append(main) }
+        if hasPayments || listed.isEmpty, main.source != TopicSource(name: topic) || keepsPayments {
+            entries.append(main)
+        }
         let sources = try separatingTables(entries, topic: topic, section)
         for (index, source) in sources.enumerated()
         where source.filter.isEmpty && sources[(index + 1)...].contains(where: { $0.name == source.name }) {
@@ -79,7 +81,9 @@ extension NodeConfiguration {
         }
         source.root = try section.optionalString("root")
         let prefix = try section.optionalString("reference_prefix", mayBeEmpty: true) ?? source.mapping?.referencePrefix
-        if let fault = prefix.flatMap(ColumnMapping.fault(ofReferencePrefix:)) { throw section.error("reference_prefix", fault) }
+        if let fault = prefix.flatMap(ColumnMapping.fault(ofReferencePrefix:)) {
+            throw section.error("reference_prefix", fault)
+        }
         source.referencePrefix = prefix ?? ""
         try section.optionalSection("filter") { filter in
             for key in filter.keys { source.filter[key] = try filter.strings(key) }
@@ -105,7 +109,8 @@ extension NodeConfiguration {
         guard tables.count > 1 else { return entries.map(\.source) }
         func prefix(of entry: Entry) -> String {
             let name = entry.source.name
-            return entry.statesPrefix || name == topic || !tables.contains(name) ? entry.source.referencePrefix : name + ":"
+            return entry.statesPrefix || name == topic || !tables.contains(name)
+                ? entry.source.referencePrefix : name + ":"
         }
         return try entries.map { entry in
             var source = entry.source

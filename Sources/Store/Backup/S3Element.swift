@@ -19,7 +19,8 @@ package struct S3Element {
         defer { XML_ParserFree(parser) }
         XML_SetUserData(parser, Unmanaged.passUnretained(path).toOpaque())
         XML_SetStartElementHandler(parser) { context, name, _ in
-            Unmanaged<Path>.fromOpaque(context!).takeUnretainedValue().open.append(S3Element(name: String(cString: name!)))
+            Unmanaged<Path>.fromOpaque(context!).takeUnretainedValue().open.append(
+                S3Element(name: String(cString: name!)))
         }
         XML_SetCharacterDataHandler(parser) { context, text, count in
             let path = Unmanaged<Path>.fromOpaque(context!).takeUnretainedValue()

@@ -71,7 +71,9 @@ final class S3Server: Sendable {
         var (attempt, pause) = (1, Duration.milliseconds(200))
         while true {
             // After a failure the other kept connections may be dead too, and each would cost a time-out.
-            let outcome = Result<HTTPSResponse, any Error> { try exchange(request, buffer, over: attempt == 1 ? .kept : .own) }
+            let outcome = Result<HTTPSResponse, any Error> {
+                try exchange(request, buffer, over: attempt == 1 ? .kept : .own)
+            }
             guard let trouble = Self.trouble(of: outcome) else {
                 let response = try outcome.get()
                 if attempt > 1, state.withLock({ $0.reported.take() }) != nil { options.report?("S3 answers again.") }
@@ -88,7 +90,9 @@ final class S3Server: Sendable {
         }
     }
 
-    private func exchange(_ unsigned: S3Request, _ body: ByteBuffer, over connection: HTTPSClient.Connection, mayRenew: Bool = true) throws -> HTTPSResponse {
+    private func exchange(
+        _ unsigned: S3Request, _ body: ByteBuffer, over connection: HTTPSClient.Connection, mayRenew: Bool = true
+    ) throws -> HTTPSResponse {
         let credentials = try login.credentials()
         let fields = unsigned.signedFields(credentials, region: region, nowMicroseconds: wallClockMicroseconds())
         let request = HTTPSRequest(unsigned.method, unsigned.target, token: nil, fields: fields)

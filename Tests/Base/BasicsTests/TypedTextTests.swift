@@ -34,6 +34,8 @@ import Testing
     }
 
     @Test func `is refused with its line if no encoding fits`() {
-        #expect(throws: UnreadableText.self) { try TypedText.string(of: Array("a\n".utf8) + [0xCC, 0xE0, 0xF0, 0xE8, 0xFF]) }
+        #expect(throws: UnreadableText.self) {
+            try TypedText.string(of: Array("a\n".utf8) + [0xCC, 0xE0, 0xF0, 0xE8, 0xFF])
+        }
     }
 }

@@ -31,7 +31,8 @@ struct HTTPSClientTests {
                 let request = HTTPSRequest("GET", "/", token: nil)
                 exchanges.append(
                     .success(
-                        try await client.request(request, to: endpoint, timeout: timeout, over: .kept, needsBody: needsBody)))
+                        try await client.request(
+                            request, to: endpoint, timeout: timeout, over: .kept, needsBody: needsBody)))
             } catch {
                 exchanges.append(.failure(error))
             }
@@ -114,7 +115,8 @@ struct HTTPSClientTests {
             HTTPSRequest("PUT", "/a/../b%20?c", token: nil, fields: ["empty": ""]),
             to: HTTPSEndpoint(host: "shop.example", port: server.port, isEncrypted: false), timeout: .seconds(30),
             over: connection)
-        let head = "PUT /a/../b%20?c HTTP/1.1\r\nHost: shop.example:\(server.port)\r\nempty:\r\nContent-Length: 0\r\n\r\n"
+        let head =
+            "PUT /a/../b%20?c HTTP/1.1\r\nHost: shop.example:\(server.port)\r\nempty:\r\nContent-Length: 0\r\n\r\n"
         #expect(try await serving.value == head)
     }
 
@@ -131,14 +133,17 @@ struct HTTPSClientTests {
     @Test("A forwarded answer reaches a slow reader whole, with its chunks")
     func forwarding() async throws {
         let chunk = "10000\r\n" + String(repeating: "x", count: 0x10000) + "\r\n"
-        let answer = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n" + String(repeating: chunk, count: 40) + "0\r\n\r\n"
+        let answer =
+            "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n" + String(repeating: chunk, count: 40) + "0\r\n\r\n"
         let serving = Task.detached { [server] in
             let socket = try server.accepted()
             _ = try socket.readHead()
             try socket.write(Array(answer.utf8))
         }
         var received: [UInt8] = []
-        try await client.forward(HTTPSRequest("GET", "/", token: nil), body: ByteBuffer(), to: endpoint, silence: .seconds(30)) {
+        try await client.forward(
+            HTTPSRequest("GET", "/", token: nil), body: ByteBuffer(), to: endpoint, silence: .seconds(30)
+        ) {
             #expect($0.readableBytes < 256 << 10)
             received += $0.readableBytesView
             try await Task.sleep(for: .milliseconds(2))

@@ -42,7 +42,8 @@ import Testing
 
     /// The options that take several values in some command.
     private static let lists: Set = [
-        "--url", "--file", "--column", "--constant", "--minor-digits", "--value", "--ignore", "--labels", "--labels-column",
+        "--url", "--file", "--column", "--constant", "--minor-digits", "--value", "--ignore", "--labels",
+        "--labels-column",
         "--labels-constant", "--attack", "--name", "--role", "--property", "--topic", "--database", "--rate",
         "--seconds",
     ]

@@ -56,7 +56,8 @@ struct OutboundTests {
                     group.addTask {
                         for turn in 0..<20 {
                             let request = HTTPSRequest("GET", "/\(lane)/\(turn)", token: nil)
-                            let response = try await client.request(request, to: server, timeout: .seconds(60), over: .kept)
+                            let response = try await client.request(
+                                request, to: server, timeout: .seconds(60), over: .kept)
                             #expect(response.headers["Path"] == ["/\(lane)/\(turn)"])
                         }
                     }

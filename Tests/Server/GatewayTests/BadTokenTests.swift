@@ -52,7 +52,8 @@ struct BadTokenTests {
             let client = try HTTPSClient(authorityPath: gateway.material.certificatePath)
             let (port, material) = (gateway.port, gateway.material)
             try await client.run {
-                let lane = RequestLane(client: client, endpoints: [HTTPSEndpoint(host: "127.0.0.1", port: port)], position: 0)
+                let lane = RequestLane(
+                    client: client, endpoints: [HTTPSEndpoint(host: "127.0.0.1", port: port)], position: 0)
                 func send(_ route: String, _ fields: [String: String]) async throws -> HTTPSResponse {
                     let parts = route.split(separator: " ").map(String.init)
                     let path = parts[1].replacing(/\{\w+\}/, with: "1")

@@ -62,7 +62,10 @@ extension AvroSchema {
                 #"{"type":"bytes","logicalType":"decimal","scale":"two"}"#, sized([0x04, 0xE2]),
                 #""(a decimal without a valid scale, which is not read)""#
             ),
-            (#"{"type":"bytes","logicalType":"money"}"#, sized([0xD7, 0x6D, 0xF8]), #""(the logical type money, which is not read)""#),
+            (
+                #"{"type":"bytes","logicalType":"money"}"#, sized([0xD7, 0x6D, 0xF8]),
+                #""(the logical type money, which is not read)""#
+            ),
             (integer("connect.name", "io.debezium.time.MicroTimestamp"), long(.max), "\(Int64.max)"),
             (integer("logicalType", "local-timestamp-micros"), long(5), #""1970-01-01T00:00:00.000005""#),
             (integer("connect.name", "io.debezium.time.Date"), long(-1), #""1969-12-31""#),
@@ -148,7 +151,8 @@ extension AvroSchema {
         let catalog = SchemaCatalog(
             registry: { id in
                 asked.withLock { $0.append("\(id) of \(id.subject)") }
-                return id.id == .number(1) ? .avro(try AvroSchema(#""string""#)) : .unreadable(RecordFault(.unknownSchema, "no"))
+                return id.id == .number(1)
+                    ? .avro(try AvroSchema(#""string""#)) : .unreadable(RecordFault(.unknownSchema, "no"))
             }, sources: [source])
         let known = record(id: 1, key: record(id: 1).value)
         for _ in 0..<2 {
@@ -171,9 +175,14 @@ extension AvroSchema {
             KafkaReceivedRecord(offset: 0, key: nil, value: value, headers: headers)
         }
         let guid = KafkaHeader(name: "__value_schema_id", value: [1] + Array(repeating: 0, count: 15) + [9])
-        let read = [record([2, 14, 0], guid), record([2, 14, 0], KafkaHeader(name: guid.name, value: [0, 0, 0, 1, 2]))]
+        let read = [
+            record([2, 14, 0], guid), record([2, 14, 0], KafkaHeader(name: guid.name, value: [0, 0, 0, 1, 2])),
+        ]
         let unread = [
-            (record([0, 2, 1, 2, 3, 4], KafkaHeader(name: "apicurio.value.globalId", value: [7])), "apicurio.value.globalId"),
+            (
+                record([0, 2, 1, 2, 3, 4], KafkaHeader(name: "apicurio.value.globalId", value: [7])),
+                "apicurio.value.globalId"
+            ),
             (record([0, 0, 0, 0, 0, 0, 0, 0, 7, 2, 14, 0]), "eight bytes"),
             (record([3, 0] + Array(repeating: 9, count: 16) + [2, 14, 0]), "AWS Glue"),
         ]
@@ -191,9 +200,12 @@ extension AvroSchema {
 
 /// Makes up fields of every type, with any name and default, and a value for each.
 private struct RandomField {
-    private static let names = ["größe", "schema", "a b", "a.b", "1st", "", "$x", #"q\"\\"#, "名前", "total_2", "payload"]
+    private static let names = [
+        "größe", "schema", "a b", "a.b", "1st", "", "$x", #"q\"\\"#, "名前", "total_2", "payload",
+    ]
     private static let defaults = [
-        #""\u0000""#, #""\u00ff\ud800""#, "NaN", "1e999", "123456789012345678901234567890", "null", "{}", #"[{"a":[]}]"#,
+        #""\u0000""#, #""\u00ff\ud800""#, "NaN", "1e999", "123456789012345678901234567890", "null", "{}",
+        #"[{"a":[]}]"#,
     ]
     private static let notes = [
         "", #","logicalType":"decimal","scale":-99"#, #","logicalType":"decimal","scale":"x""#, #","logicalType":7"#,
@@ -209,7 +221,9 @@ private struct RandomField {
 
     private mutating func any<Value>(_ values: [Value]) -> Value { values.randomElement(using: &random)! }
 
-    private mutating func bytes(_ count: Int) -> [UInt8] { (0..<count).map { _ in UInt8.random(in: 0...255, using: &random) } }
+    private mutating func bytes(_ count: Int) -> [UInt8] {
+        (0..<count).map { _ in UInt8.random(in: 0...255, using: &random) }
+    }
 
     mutating func field(depth: Int = 0) -> (json: String, value: [UInt8]) {
         let (type, value) = type(depth: depth)
@@ -242,20 +256,27 @@ private struct RandomField {
             return (#"["null",{"type":"array","items":"int"},\#(branch)]"#, long(2) + value)
         case 12:
             let next = #"{"name":"next","type":["null","list.Link\#(count)"]}"#
-            return (#"{"type":"record","name":"list.Link\#(count)","fields":[\#(next)]}"#, Array(repeating: 2, count: any([0, 45])) + [0])
+            return (
+                #"{"type":"record","name":"list.Link\#(count)","fields":[\#(next)]}"#,
+                Array(repeating: 2, count: any([0, 45])) + [0]
+            )
         default:
             let fullName = "all.Typ\(count)"
             let fields = (0..<any([0, 1, 3])).map { _ in field(depth: depth + 1) }
             defined.append((fullName, fields.flatMap(\.value)))
             let list = fields.map(\.json).joined(separator: ",")
-            return (#"{"type":"\#(any(["record", "error"]))","name":"\#(fullName)","fields":[\#(list)]}"#, fields.flatMap(\.value))
+            return (
+                #"{"type":"\#(any(["record", "error"]))","name":"\#(fullName)","fields":[\#(list)]}"#,
+                fields.flatMap(\.value)
+            )
         }
     }
 }
 
 @Suite struct `A payment in Avro` {
     private static let fields: [(json: String, value: [UInt8])] = [
-        (#"{"name":"id","type":"long"}"#, long(7_001)), (#"{"name":"customer","type":"string"}"#, sized(Array("ada".utf8))),
+        (#"{"name":"id","type":"long"}"#, long(7_001)),
+        (#"{"name":"customer","type":"string"}"#, sized(Array("ada".utf8))),
         (#"{"name":"total","type":{"type":"bytes","logicalType":"decimal","scale":2}}"#, sized([0x04, 0xE2])),
         (#"{"name":"at","type":{"type":"long","connect.name":"io.debezium.time.Timestamp"}}"#, long(1_751_378_400_000)),
     ]
@@ -265,13 +286,18 @@ private struct RandomField {
         time_zone: Europe/Berlin
         """
 
-    private func event(_ fields: [(json: String, value: [UInt8])], _ interpreter: RecordInterpreter) throws -> RecordEvent {
+    private func event(_ fields: [(json: String, value: [UInt8])], _ interpreter: RecordInterpreter) throws
+        -> RecordEvent
+    {
         let text = #"{"type":"record","name":"Order","fields":[\#(fields.map(\.json).joined(separator: ","))]}"#
         let json = try fields.flatMap(\.value).withUnsafeBufferPointer { try AvroSchema(text).json(of: $0) }
-        return try interpreter.event(of: KafkaReceivedRecord(offset: 0, key: nil, value: json), in: "t", now: 1_800_000_000_000_000)
+        return try interpreter.event(
+            of: KafkaReceivedRecord(offset: 0, key: nil, value: json), in: "t", now: 1_800_000_000_000_000)
     }
 
-    @Test(arguments: seeds(3) as [UInt64]) func `is the same beside any fields that no mapping reads`(seed: UInt64) throws {
+    @Test(arguments: seeds(3) as [UInt64]) func `is the same beside any fields that no mapping reads`(seed: UInt64)
+        throws
+    {
         let interpreter = RecordInterpreter([try TopicSource(name: "t", holds: .payments, mapping: Self.mapping)])
         let plain = try event(Self.fields, interpreter)
         guard case .payment(let payment) = plain else { throw CancellationError() }
@@ -281,13 +307,17 @@ private struct RandomField {
             var maker = RandomField(seed: seed &* 200 &+ round)
             var fields = Self.fields
             fields.insert(maker.field(), at: Int.random(in: 0...fields.count, using: &maker.random))
-            #expect(throws: Never.self, "\(fields.map(\.json))") { try #require(try event(fields, interpreter) == plain) }
+            #expect(throws: Never.self, "\(fields.map(\.json))") {
+                try #require(try event(fields, interpreter) == plain)
+            }
         }
     }
 }
 
 @Suite struct `A record of Debezium in JSON` {
-    private func payment(_ columns: String, key: String = "", schema: String = "[]", status: String = "paid") throws -> Transaction? {
+    private func payment(_ columns: String, key: String = "", schema: String = "[]", status: String = "paid") throws
+        -> Transaction?
+    {
         let mapping = """
             columns: {amount: total, outcome: status, \(columns)}
             constants: {merchant: Corner Books, currency: EUR}

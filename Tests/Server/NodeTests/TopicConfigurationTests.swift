@@ -59,7 +59,10 @@ import Testing
         }
         let payouts = "{ name: payouts, holds: outcomes, filter: { op: u } }, { name: payouts, \(table) }"
         #expect(try prefixes(payouts) == ["payouts:", "payouts:", ""])
-        #expect(try prefixes("{ name: payouts, reference_prefix: \"\", \(table) }, { name: d, holds: labels }") == ["", "", ""])
+        #expect(
+            try prefixes("{ name: payouts, reference_prefix: \"\", \(table) }, { name: d, holds: labels }") == [
+                "", "", "",
+            ])
         #expect(try prefixes(payouts + ", { name: d, holds: labels, reference_prefix: \"\" }")[2] == "")
         let error = #expect(throws: ConfigurationError.self) { try prefixes(payouts + ", { name: d, holds: labels }") }
         #expect("\(error as Any)".contains("reference_prefix"))

@@ -86,10 +86,10 @@ class Overlaps(ImportTest):
         unknown = self.write("unknown.csv", "ch_1,fraud,2025-05-01", header=header)
         self.assertRegex(self.said("import", file, "--labels", unknown), "(?s)All 1 labels name no payment.*exit 1")
         labels = self.write("labels.csv", *(f"{name},fraud,2025-05-01" for name in ("n2", "1", "ch_1")), header=header)
-        self.assertIn("2 payments and other events, 2 labels.", self.said("import", file, "--labels", labels, "--check"))
+        self.assertIn("2 payments and other events, 2 labels", self.said("import", file, "--labels", labels, "--check"))
         self.assertEqual(self.shop.redoubt("import", file, "--labels", labels)["labels"], 2)
         self.shop.redoubt("users", "erase", "eve")
-        self.assertIn("0 payments and other events, 0 labels.", self.said("import", file, "--labels", labels, "--check"))
+        self.assertIn("0 payments and other events, 0 labels", self.said("import", file, "--labels", labels, "--check"))
 
     def undo(self):
         header = HEADER + ",label,labelled_at"

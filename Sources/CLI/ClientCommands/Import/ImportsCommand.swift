@@ -63,7 +63,9 @@ struct ImportsUndoCommand: AdministrationCommand {
         try await waitForEnd(cluster)
         let held = summary.heldPayments ?? 0
         let shared = summary.sharedPayments ?? 0
-        let kept = (held > 0 ? ["\(held) payments under a legal hold"] : []) + (shared > 0 ? ["\(shared) payments of other imports"] : [])
+        let kept =
+            (held > 0 ? ["\(held) payments under a legal hold"] : [])
+            + (shared > 0 ? ["\(shared) payments of other imports"] : [])
         let rest = kept.isEmpty ? "" : ", except for " + kept.joined(separator: " and ")
         return ChangeResult(receipt, "The import \(name) is undone\(rest).")
     }
@@ -108,7 +110,9 @@ extension ImportSummary {
             "An undo deletes up to \(payments - max(held, shared)) payments, with their later labels and outcomes, and the labels that "
                 + "the import gave to other payments.")
         if shared > 0 {
-            lines.append("It keeps \(shared) payments that these imports have brought too: \((sharedWith ?? []).joined(separator: ", ")).")
+            lines.append(
+                "It keeps \(shared) payments that these imports have brought too: \((sharedWith ?? []).joined(separator: ", "))."
+            )
         }
         if held > 0 { lines.append("It keeps \(held) payments for legal holds, and the labels of those customers.") }
         lines.append(

@@ -66,7 +66,10 @@ package struct ListFile {
         do throws(TableError) {
             let reader = try LineReader(path: path, options: options)
             while let text = try reader.next() {
-                guard all.count < Self.maxLines else { throw TableError("there are more than \(Self.maxLines) lines, and all lists together hold 100,000 values") }
+                guard all.count < Self.maxLines else {
+                    throw TableError(
+                        "there are more than \(Self.maxLines) lines, and all lists together hold 100,000 values")
+                }
                 all.append(ListLine(text, number: reader.line, kind: column.kind))
             }
         } catch {

@@ -37,7 +37,8 @@ package struct AdministrationRequest: Sendable, Equatable {
 
     package static func importing(_ lines: [UInt8], name: String? = nil, isDryRun: Bool = false) -> Self {
         Self(
-            method: "POST", path: "/import" + query([("name", name), ("dry_run", isDryRun ? "true" : nil)]), contentType: "application/x-ndjson", bytes: lines
+            method: "POST", path: "/import" + query([("name", name), ("dry_run", isDryRun ? "true" : nil)]),
+            contentType: "application/x-ndjson", bytes: lines
         )
     }
 

@@ -106,7 +106,9 @@ package struct ClusterClient: Sendable {
             // A snapshot takes time, and so does a leader that hands over.
             return try await client.request(head, to: endpoint, body: body, timeout: .seconds(60))
         } catch {
-            if case .handshake(_, _, isLasting: true) = error { throw AdministrationFailure.untrusted([error.description]) }
+            if case .handshake(_, _, isLasting: true) = error {
+                throw AdministrationFailure.untrusted([error.description])
+            }
             throw error.mayBeSent ? AdministrationFailure.unknown(error.description) : .unreachable([error.description])
         }
     }

@@ -134,7 +134,8 @@ package struct TableOptions: ParsableArguments {
         mapping.hasMinorUnits = minorUnits ?? mapping.hasMinorUnits
         mapping.negative = negative ?? mapping.negative
         for text in minorDigits {
-            try mapping.set(minorDigits: String(text.drop { $0 != "=" }.dropFirst()), of: String(text.prefix { $0 != "=" }))
+            try mapping.set(
+                minorDigits: String(text.drop { $0 != "=" }.dropFirst()), of: String(text.prefix { $0 != "=" }))
         }
         if let referencePrefix { try mapping.set(referencePrefix: referencePrefix) }
         mapping.firstMicroseconds = firstDay.given.flatMap { WrittenTime.read($0) } ?? mapping.firstMicroseconds

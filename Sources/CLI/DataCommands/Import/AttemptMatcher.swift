@@ -98,7 +98,8 @@ struct AttemptMatcher {
             guard let holder = row.holders[name], holder.outcome != PaymentOutcome.declined.name else { continue }
             // Tables of guests may share ids, a day and a currency by chance. A provider's ids are its own.
             let isSameOrder = attempt.isFromProvider || !attempt.customer.isEmpty && attempt.customer == holder.userID
-            if holder.differsOnlyInAmount == true, isSameOrder, !(holder.references ?? []).contains(where: attempt.isRival),
+            if holder.differsOnlyInAmount == true, isSameOrder,
+                !(holder.references ?? []).contains(where: attempt.isRival),
                 claimed.insert(holder.transactionID).inserted
             {
                 row.match = holder

@@ -166,9 +166,12 @@ struct ImportCommand: AsyncParsableCommand {
     }
 
     /// Only the cluster knows what was erased, which labels it has, and which of the payments that bring their own ids.
-    private func correct(_ expected: inout ImportReceipt, byDryRunOf plan: ImportPlan, at client: ClusterClient) async throws {
+    private func correct(_ expected: inout ImportReceipt, byDryRunOf plan: ImportPlan, at client: ClusterClient)
+        async throws
+    {
         while let next = try plan.next(lines: batch) {
-            let receipt: ImportReceipt = try await Self.deliver(.importing(next.body, isDryRun: true), to: client, seconds: deadline)
+            let receipt: ImportReceipt = try await Self.deliver(
+                .importing(next.body, isDryRun: true), to: client, seconds: deadline)
             expected.payments -= receipt.duplicates + (receipt.erased ?? 0)
             expected.duplicates += receipt.duplicates
             expected.erased = receipt.erased.map { $0 + (expected.erased ?? 0) } ?? expected.erased
@@ -255,7 +258,8 @@ struct ImportCommand: AsyncParsableCommand {
         do {
             try await sendOutcomes(of: plan, to: client, counting: &result)
             while let body = try plan.stored.nextLines(batch) {
-                let _: ImportReceipt = try await Self.deliver(.importing(body, name: name), to: client, seconds: deadline)
+                let _: ImportReceipt = try await Self.deliver(
+                    .importing(body, name: name), to: client, seconds: deadline)
             }
             repeat {
                 let next = Result { try plan.next(lines: batch) }

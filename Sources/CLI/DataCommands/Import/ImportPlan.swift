@@ -259,7 +259,9 @@ final class ImportPlan {
     private func add(unmatched row: PlannedRow) throws(TableError) {
         var payment = row.payment
         guard !row.collides else {
-            return try refuse(payment, "the cluster has the reference '\(payment.reference.shown)' for another payment" + Self.twoTables)
+            return try refuse(
+                payment,
+                "the cluster has the reference '\(payment.reference.shown)' for another payment" + Self.twoTables)
         }
         if payment.isRefundTotal, row.taken.contains(payment.reference) {
             warnings.add(
@@ -328,7 +330,9 @@ final class ImportPlan {
             return try add(labels, ofEarlier: name)
         }
         let named = EarlierLabels.Named(name: names[0], labels: labels)
-        guard TransactionID(names[0]) != nil || ImportRows.fault(ofReference: names[0]) == nil else { return drop(named) }
+        guard TransactionID(names[0]) != nil || ImportRows.fault(ofReference: names[0]) == nil else {
+            return drop(named)
+        }
         if client == nil { try add(labels, ofEarlier: names[0]) } else { earlierLabels.add(named) }
     }
 

@@ -109,7 +109,8 @@ final class ImportRows {
         } else if row.id == nil, row.microseconds <= target.newest ?? .min {
             payment.earlierIDs = [row.idInReplay]
         }
-        if given == nil, row.id == nil, row.reference?.contains(" ") == true, row.microseconds <= target.newest ?? .min {
+        if given == nil, row.id == nil, row.reference?.contains(" ") == true, row.microseconds <= target.newest ?? .min
+        {
             // Release 0.5.0 took it for words.
             var unnamed = row
             unnamed.reference = nil
@@ -145,7 +146,8 @@ final class ImportRows {
         if payment.attempt.own.isEmpty, let id = row.id, id != payment.reference, Self.fault(ofReference: id) == nil {
             payment.attempt.own = id
         }
-        if target.newest != nil, payment.attempt.own.isEmpty, let name = row.possibleReference, name != payment.reference,
+        if target.newest != nil, payment.attempt.own.isEmpty, let name = row.possibleReference,
+            name != payment.reference,
             Self.fault(ofReference: name) == nil
         {
             payment.attempt.own = payment.reference

@@ -88,7 +88,9 @@ struct StagedPayment: ByteCodable {
     /// As the `AttemptMatcher` judges two payments with one reference. A spreadsheet may have dropped the seconds, and less
     /// may have been captured since.
     func resembles(_ other: StagedPayment) -> Bool {
-        guard isPaid == other.isPaid, abs(microseconds - other.microseconds) <= Self.sameTimeMicroseconds else { return false }
+        guard isPaid == other.isPaid, abs(microseconds - other.microseconds) <= Self.sameTimeMicroseconds else {
+            return false
+        }
         return essentials.drop { $0 != UInt8(ascii: ",") } == other.essentials.drop { $0 != UInt8(ascii: ",") }
             || isPaid && !attempt.customer.isEmpty && attempt.customer == other.attempt.customer
     }

@@ -137,7 +137,9 @@ private struct ImportLines {
 
     private mutating func add(_ line: UnsafeRawBufferPointer) throws(TransactionParserError) {
         // A failed attempt to read a payment is slow, and the command writes this field first.
-        if line.starts(with: #"{"label":"#.utf8) || line.starts(with: #"{"stored":"#.utf8), try addOther(line) { return }
+        if line.starts(with: #"{"label":"#.utf8) || line.starts(with: #"{"stored":"#.utf8), try addOther(line) {
+            return
+        }
         let payment: SubmittedTransaction
         do {
             payment = try parser.parse(line, nowMicroseconds: now)

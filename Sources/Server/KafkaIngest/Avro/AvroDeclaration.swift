@@ -46,7 +46,9 @@ final class AvroDeclaration: Decodable {
         connectName = try? object.decode(String.self, forKey: .connectName)
         let parameters = try? object.nestedContainer(keyedBy: Key.self, forKey: .connectParameters)
         if let source = [object, parameters].compactMap(\.self).first(where: { $0.contains(.scale) }) {
-            scale = (try? source.decode(Int.self, forKey: .scale)) ?? (try? source.decode(String.self, forKey: .scale)).flatMap { Int($0) }
+            scale =
+                (try? source.decode(Int.self, forKey: .scale))
+                ?? (try? source.decode(String.self, forKey: .scale)).flatMap { Int($0) }
         }
         switch type {
         case "record", "error": fields = try object.decode([Field].self, forKey: .fields)

@@ -54,7 +54,9 @@ struct AvroTypes {
     }
 
     private static func definition(of declaration: AvroDeclaration, in namespace: String) -> Definition? {
-        declaration.name.map { Definition(declaration: declaration, fullName: fullName($0, in: declaration.namespace ?? namespace)) }
+        declaration.name.map {
+            Definition(declaration: declaration, fullName: fullName($0, in: declaration.namespace ?? namespace))
+        }
     }
 
     private static func fullName(_ name: String, in namespace: String) -> String {
@@ -68,7 +70,9 @@ struct AvroTypes {
     }
 
     /// Also writes the type's skeleton.
-    private mutating func add(_ declaration: AvroDeclaration, in namespace: String, depth: Int) throws(AvroSchema.Unusable) -> Int {
+    private mutating func add(_ declaration: AvroDeclaration, in namespace: String, depth: Int) throws(AvroSchema
+        .Unusable) -> Int
+    {
         guard depth <= Self.maximumDepth else {
             throw AvroSchema.Unusable(description: "its types are nested more than \(Self.maximumDepth) levels deep")
         }
@@ -77,7 +81,8 @@ struct AvroTypes {
             return known
         }
         let type = declaration.type
-        guard declaration.name != nil || !declaration.parts.isEmpty || type.isEmpty || Self.primitives[type] != nil else {
+        guard declaration.name != nil || !declaration.parts.isEmpty || type.isEmpty || Self.primitives[type] != nil
+        else {
             guard let named = definitions[Self.fullName(type, in: namespace)] ?? definitions[type] else {
                 throw AvroSchema.Unusable(description: "it uses the type \(type.prefix(100)), which it does not define")
             }
@@ -123,7 +128,8 @@ struct AvroTypes {
             skeleton += #""\#(declaration.type)""#
             if declaration.type == "bytes" { return Self.meaning(ofBytes: declaration) }
             let meanings = [declaration.connectName, declaration.logicalType].compactMap(\.self)
-            let time = ["int", "long"].contains(declaration.type) ? meanings.lazy.compactMap(EpochTime.init).first : nil
+            let time =
+                ["int", "long"].contains(declaration.type) ? meanings.lazy.compactMap(EpochTime.init).first : nil
             return time.map(Kind.time) ?? Self.primitives[declaration.type] ?? .null
         }
     }

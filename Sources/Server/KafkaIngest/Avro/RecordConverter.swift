@@ -62,7 +62,8 @@ package struct RecordConverter: Sendable {
 
     /// Nil if it is not Avro.
     private func json(of part: SchemaName.Part, in record: KafkaReceivedRecord) throws(RecordFault) -> [UInt8]? {
-        guard let name = SchemaName(of: part, in: record, topic: topic), let bytes = part == .key ? record.key : record.value
+        guard let name = SchemaName(of: part, in: record, topic: topic),
+            let bytes = part == .key ? record.key : record.value
         else { return nil }
         switch schemas[name] {
         case nil, .json: return nil
@@ -70,7 +71,8 @@ package struct RecordConverter: Sendable {
         case .avro(let schema):
             return try bytes.withUnsafeBufferPointer { bytes throws(RecordFault) in
                 try schema.json(
-                    of: name.isInHeader ? bytes : RecordFraming.content(of: bytes), showsTypes: readsTypes && part == .value)
+                    of: name.isInHeader ? bytes : RecordFraming.content(of: bytes),
+                    showsTypes: readsTypes && part == .value)
             }
         }
     }

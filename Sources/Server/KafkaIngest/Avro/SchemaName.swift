@@ -25,7 +25,8 @@ public struct SchemaName: Hashable, Sendable, CustomStringConvertible {
         guard let content = part == .key ? record.key : record.value else { return nil }
         let header = record.header(part.header)
         if let header, header.count == 17, header[0] == 1 {
-            id = .guid(header[1...].withUnsafeBytes { UUID(uuid: $0.loadUnaligned(as: uuid_t.self)) }.uuidString.lowercased())
+            id = .guid(
+                header[1...].withUnsafeBytes { UUID(uuid: $0.loadUnaligned(as: uuid_t.self)) }.uuidString.lowercased())
         } else {
             guard RecordFraming.apicurioHeader(of: part, in: record) == nil,
                 let number = RecordFraming.schemaID(of: header ?? content)

@@ -95,7 +95,8 @@ final class SourceReader: @unchecked Sendable {
         do {
             return try table.read()
         } catch {
-            throw RecordFault(.invalidFields, error.reason + (error.reason.contains("is no number") ? amountHint(record) : ""))
+            throw RecordFault(
+                .invalidFields, error.reason + (error.reason.contains("is no number") ? amountHint(record) : ""))
         }
     }
 
@@ -104,7 +105,9 @@ final class SourceReader: @unchecked Sendable {
             withValue(at: columns[column], record) { $0.text }
         }
         guard var text = texts.first else { return "" }
-        if text.hasSuffix(AvroJSON.endOfUnread) { return "; its Avro schema gives bytes a meaning that is not read, or no valid scale" }
+        if text.hasSuffix(AvroJSON.endOfUnread) {
+            return "; its Avro schema gives bytes a meaning that is not read, or no valid scale"
+        }
         let isBase64 = text.withUTF8 { ConnectTypes.text(base64: $0, scale: 0) != nil }
         return isBase64 ? "; a decimal in base64 needs the setting decimals" : ""
     }
@@ -168,7 +171,8 @@ final class SourceReader: @unchecked Sendable {
         if case .decimal? = meaning, value.isString {
             throw RecordFault(.invalidFields, "\(keys[column]) is no decimal of at most 16 bytes in base64")
         }
-        if case .time(let time)? = meaning, value.kind == .number, source.mapping?.timeKeys.contains(keys[column]) == true,
+        if case .time(let time)? = meaning, value.kind == .number,
+            source.mapping?.timeKeys.contains(keys[column]) == true,
             let text = Int64(value.text).flatMap(time.text)
         {
             return cells.set(column, text: String(text), as: .text)

@@ -26,7 +26,9 @@ extension ImportService {
         receipt.erased = erased.isEmpty ? nil : erased.count
 
         let labelled = labels.map(\.id).filter { !new.contains($0) }
-        let found = try await coordinator.query(.linearizable) { try await $0.payments(labelled, atLeast: $1, deadline: $2) }
+        let found = try await coordinator.query(.linearizable) {
+            try await $0.payments(labelled, atLeast: $1, deadline: $2)
+        }
         var newest = found.labelledAtMicroseconds.filter { found.payments[$0.key]?.verdict != nil }
         for label in labels {
             if !new.contains(label.id), found.payments[label.id] == nil {

@@ -20,7 +20,8 @@ extension ImportService {
     func claim(
         _ payments: [TransactionID], _ labels: [ProposedLabel], forImport name: String
     ) async throws(BackendError) -> UInt64? {
-        guard !payments.isEmpty || !labels.isEmpty, coordinator.known(\.clusterVersion) >= ImportClaims.kind.since else {
+        guard !payments.isEmpty || !labels.isEmpty, coordinator.known(\.clusterVersion) >= ImportClaims.kind.since
+        else {
             return nil
         }
         let claims = try await coordinator.query(.linearizable) {

@@ -19,7 +19,8 @@ public struct ImportService: LedgerService {
     ///   - stored: further payments of the import, which the cluster has already.
     ///   - name: see `ImportName`. Requests without one are an import for each day.
     public func importBatch(
-        _ payments: [SubmittedTransaction], labels: [ImportedLabel<ProposedLabel>], stored: [TransactionID] = [], name: String? = nil, author: Author
+        _ payments: [SubmittedTransaction], labels: [ImportedLabel<ProposedLabel>], stored: [TransactionID] = [],
+        name: String? = nil, author: Author
     ) async throws(BackendError) -> ImportReceipt {
         let courses = payments.map(\.importedCourse)
         var name: String? = try await admit(name, by: author)

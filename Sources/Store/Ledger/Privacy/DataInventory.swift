@@ -127,7 +127,8 @@ public enum DataInventory {
     /// What has nothing of a single customer: settings, positions, sums, and the names of staff.
     public static let impersonal: [Store] =
         [
-            "background_steps", "counter_fills", "daily_figures", "figures_progress", "import_claims", "imports", "ledger",
+            "background_steps", "counter_fills", "daily_figures", "figures_progress", "import_claims", "imports",
+            "ledger",
             "payment_days", "piece_edition", "piece_touches", "pieces", "schema_migrations", "stale_days",
             "stale_links",
             "stream_offsets", "timeline",

@@ -76,7 +76,8 @@ extension PostgresConnection {
             """,
             [
                 .bits(index.rawValue), .text(change.name), .timestamp(time),
-                .int8Array(change.claims.map { Int64(bitPattern: $0.origin) }), .uuidArray(change.claims.map(\.id.rawValue)),
+                .int8Array(change.claims.map { Int64(bitPattern: $0.origin) }),
+                .uuidArray(change.claims.map(\.id.rawValue)),
                 .int8Array(change.claims.map { $0.isLabel ? 1 : 0 }),
             ])
     }

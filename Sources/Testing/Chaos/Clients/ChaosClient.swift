@@ -100,7 +100,8 @@ final class ChaosClient {
         let body = operation.body.map { ByteBuffer(string: $0) }
         switch await lane.exchange(request, body: body, timeout: Self.timeout) {
         case .success(let response): return CallOutcome(response, to: operation)
-        case .failure(let error): return CallOutcome(outcome: error.mayBeSent ? .unknown : .refused, problem: error.description)
+        case .failure(let error):
+            return CallOutcome(outcome: error.mayBeSent ? .unknown : .refused, problem: error.description)
         }
     }
 }

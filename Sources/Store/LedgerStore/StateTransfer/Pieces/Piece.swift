@@ -78,7 +78,8 @@ extension LedgerTable {
     fileprivate var rowBytes: String {
         switch self {
         case .transactions: "greatest(400, 150 + octet_length(body))"
-        case .idempotencyKeys, .labels, .streamOffsets, .alerts, .references, .outcomes, .counterFills, .tombstones, .importClaims:
+        case .idempotencyKeys, .labels, .streamOffsets, .alerts, .references, .outcomes, .counterFills, .tombstones,
+            .importClaims:
             "150"
         case .imports: "300"
         case .detectionChanges: "150 + octet_length(change)"
