@@ -44,7 +44,7 @@ public struct ImportMatches: Codable, Equatable, Sendable {
     public var known: [Known] = []
     /// Lines whose reference belongs to another payment.
     public var takenReferences: [Int] = []
-    /// Those other payments. Nil if there are none.
+    /// The payments that have the taken references. Nil if there are none.
     public var holders: [Known]?
 
     public init() {}
@@ -61,7 +61,7 @@ public struct ImportSummary: Codable, Equatable, Sendable {
     public var logIndex: UInt64
     /// Those of customers under a legal hold, which an undo leaves. Nil in lists.
     public var heldPayments: Int?
-    /// Those that other imports have brought too, which an undo leaves, and the names of these imports. Nil in lists.
+    /// The payments that an undo leaves because other imports have brought them too, and those imports. Nil in lists.
     public var sharedPayments: Int?
     public var sharedWith: [String]?
 

@@ -49,7 +49,7 @@ package final class HTTPSClient: Sendable {
         self.proxies = proxies
     }
 
-    /// Those of the client's own files.
+    /// The certificates in the client's own files.
     func certificates() throws -> [NIOSSLCertificate] {
         try authorities.withLock { try $0.current() }.files.flatMap(\.certificates)
     }
@@ -67,7 +67,7 @@ package final class HTTPSClient: Sendable {
         }
     }
 
-    /// Sleeps no longer than it must, for requests that are due at a time.
+    /// Sleeps without a tolerance, for requests that are due at a time.
     package func sleep(until instant: ContinuousClock.Instant) async {
         if instant > .now { try? await Task.sleep(until: instant, tolerance: .zero) }
     }

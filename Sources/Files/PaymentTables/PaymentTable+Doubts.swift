@@ -21,7 +21,7 @@ extension PaymentTable {
         "direction",
     ]
 
-    /// Those whose values may raise a doubt.
+    /// The columns whose values may raise a doubt.
     var doubtfulPlaces: [Int] {
         unreadPlaces
             + (isGuessed(.outcome) && table.columns.provider == nil ? table.columns[.outcome].map { [$0] } ?? [] : [])

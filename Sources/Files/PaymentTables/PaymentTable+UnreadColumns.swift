@@ -9,7 +9,7 @@ extension PaymentTable {
         "modif", "update", "paid", "complet", "settle", "expir", "refund", "ship", "deliver",
     ]
 
-    /// Those without a role or a name from the mapping. A provider's layout knows its columns.
+    /// The columns without a role or a name from the mapping. A provider's layout knows its columns.
     var unreadPlaces: [Int] {
         let columns = table.columns
         guard columns.provider == nil, !table.options.isLive, !columns.isExport else { return [] }

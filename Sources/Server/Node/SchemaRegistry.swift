@@ -8,7 +8,7 @@ import NIOCore
 struct SchemaRegistry: Sendable {
     private struct Answer: Decodable {
         struct Reference: Decodable {
-            /// Of the type that it defines.
+            /// The name of the type that it defines.
             let name: String
             let subject: String
             let version: Int
@@ -91,7 +91,7 @@ struct SchemaRegistry: Sendable {
         }
     }
 
-    /// Of several references with one name the first counts, as for Confluent's clients.
+    /// The first reference with a name counts, as for Confluent's clients.
     private func references(of answer: Answer, _ seen: inout Set<String>) async throws -> [String] {
         var texts: [String] = []
         let context = answer.subject?.prefixMatch(of: #/:\.[^:]*:/#).map { String($0.output) } ?? ""

@@ -6,7 +6,7 @@ import Foundation
 struct AvroJSON {
     /// The key with a record's name, which a filter may ask about.
     static let typeKey = "$type"
-    /// Of the text that stands for bytes whose meaning is not known.
+    /// The end of the text that replaces bytes whose meaning is not known.
     static let endOfUnread = ", which is not read)"
     /// Deeper parts are written as null.
     private static let maximumDepth = 32

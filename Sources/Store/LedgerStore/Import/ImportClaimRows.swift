@@ -5,7 +5,7 @@ import Postgres
 public import Raft
 
 extension LedgerStore {
-    /// Those of these payments and labels that another import has stored, and that the import of this name has not claimed.
+    /// The payments and labels among these that another import has stored, unless this import has claimed them already.
     public func claims(
         ofImport name: String, payments: [TransactionID], labels: [ProposedLabel], atLeast: LogIndex,
         deadline: ContinuousClock.Instant
