@@ -213,7 +213,9 @@ let package = Package(
         // One type for each feature, between the routes and the coordinator.
         .module("Server/Services", ["KafkaIngest", "CPublicSuffix", deque, logging]),
         // Webhooks, load, operators' commands and the fault suite use it.
-        .module("Base/HTTPSClient", ["Basics", "EventLoop", "CCurl", "COpenSSL", nioCore, nioHTTP, nioPosix, nioSSL]),
+        .module(
+            "Base/HTTPSClient", ["Basics", "EventLoop", "CCurl", "COpenSSL", nioCore, nioHTTP, nioPosix, nioSSL],
+            optimised: .always),
         // Reads what unsupported versions have stored.
         .module("Store/Conversion", ["LedgerStore", "Replica"], optimised: .never),
         .module("Store/Backup", ["Conversion", "HTTPSClient", "CExpat", logging, nioCore, nioHTTP], optimised: .never),

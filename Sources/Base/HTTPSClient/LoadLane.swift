@@ -5,8 +5,8 @@ import NIOSSL
 
 /// One connection of a benchmark's load, with one request at a time. It is opened again after a failure.
 ///
-/// With hundreds of connections libcurl costs a benchmark so much processor time that it measures itself, and not the nodes
-/// on the same machine. So this writes a request's bytes, and reads the answer with a `BareResponseDecoder`.
+/// libcurl would take processor time from the nodes on the same machine, and delay the answers that are measured. So
+/// this writes a request's bytes, and reads the answer with a `BareResponseDecoder`.
 ///
 /// All lanes are confined to one event loop: use them only in `onEach`.
 package final class LoadLane: ChannelInboundHandler, @unchecked Sendable {
