@@ -47,7 +47,7 @@ package final class BareResponseDecoder: ChannelInboundHandler {
                     continue
                 }
                 guard !line.isEmpty else {
-                    guard let length, length <= Transfer.maxBodyBytes else {
+                    guard let length, length <= CurlTransfer.maxBodyBytes else {
                         throw HTTPParserError.invalidContentLength
                     }
                     let head = HTTPResponseHead(version: .http1_1, status: .init(statusCode: status), headers: headers)

@@ -11,7 +11,7 @@ struct ConnectionFault {
     let target: String
 
     /// - Parameter message: libcurl's own words.
-    func error(_ code: CURLcode, _ message: String, of transfer: Transfer) -> HTTPSError {
+    func error(_ code: CURLcode, _ message: String, of transfer: CurlTransfer) -> HTTPSError {
         let endpoint = transfer.endpoint
         guard !transfer.isSent else { return Self.errorAfterRequest(code, message, endpoint) }
         let status = redoubt_curl_number(transfer.handle, redoubt_curl_proxy_status)
@@ -58,7 +58,7 @@ struct ConnectionFault {
         return .handshake(endpoint, "the TLS handshake failed: \(message)", isLasting: true)
     }
 
-    private func distrust(of transfer: Transfer) -> String {
+    private func distrust(of transfer: CurlTransfer) -> String {
         let certificate = authority == nil ? "the server's certificate" : "the node's certificate"
         if let authority, authority.validities.allSatisfy({ $0.until < time(nil) }) {
             return "the authority \(authority.path) has expired"

@@ -100,8 +100,8 @@ package final class HTTPSClient: Sendable {
 
     private func transfer(
         _ request: HTTPSRequest, _ body: ByteBuffer?, to endpoint: HTTPSEndpoint, over connection: Connection,
-        reading: Transfer.Reading
-    ) throws(HTTPSError) -> Transfer {
+        reading: CurlTransfer.Reading
+    ) throws(HTTPSError) -> CurlTransfer {
         let proxy = try proxies.server(for: endpoint, at: connection.address)
         let trusted =
             endpoint.isEncrypted ? try authorities.withLock { own throws(HTTPSError) in try own.current() } : nil
@@ -109,7 +109,7 @@ package final class HTTPSClient: Sendable {
         let target = host.contains(":") ? "[\(host)]:\(endpoint.port)" : "\(host):\(endpoint.port)"
         let fault = ConnectionFault(
             authority: trustsSystem ? nil : trusted?.files.first, proxy: proxy?.endpoint, target: target)
-        let transfer = Transfer(to: endpoint, reading: reading, fault: fault)
+        let transfer = CurlTransfer(to: endpoint, reading: reading, fault: fault)
         try transfer.set(request, body)
         if let pem = trusted?.pem, !pem.isEmpty { transfer.trust(pem, andSystem: trustsSystem) }
         transfer.use(proxy)
@@ -127,7 +127,7 @@ package final class HTTPSClient: Sendable {
     }
 }
 
-extension Transfer {
+extension CurlTransfer {
     fileprivate func set(_ request: HTTPSRequest, _ body: ByteBuffer?) throws(HTTPSError) {
         var lines = request.fields.map { $1.isEmpty ? "\($0);" : "\($0): \($1)" }
         // libcurl passes line ends on, and a path without its slash could name another host.

@@ -2,7 +2,7 @@ import CCurl
 import EventLoop
 import Glibc
 
-/// The thread on which libcurl runs all `Transfer`s of this process, and keeps their connections for later ones.
+/// The thread on which libcurl runs all `CurlTransfer`s of this process, and keeps their connections for later ones.
 ///
 /// Tasks that send many requests run on it too, which spares each request two changes of threads.
 final class TransferLoop: TaskExecutor, @unchecked Sendable {
@@ -13,7 +13,7 @@ final class TransferLoop: TaskExecutor, @unchecked Sendable {
 
     private let loop: EventLoop
     private let multi: UnsafeMutableRawPointer
-    private var transfers: [UnsafeMutableRawPointer: Transfer] = [:]
+    private var transfers: [UnsafeMutableRawPointer: CurlTransfer] = [:]
     private var watches: [Int32: SocketWatch] = [:]
     private lazy var curlTimer: Timer = timer { [unowned self] in act(on: CURL_SOCKET_TIMEOUT, events: 0) }
 
@@ -45,13 +45,13 @@ final class TransferLoop: TaskExecutor, @unchecked Sendable {
         return timer
     }
 
-    func add(_ transfer: Transfer) {
+    func add(_ transfer: CurlTransfer) {
         transfers[transfer.handle] = transfer
         curl_multi_add_handle(multi, transfer.handle)
     }
 
     /// An unfinished transfer loses its connection.
-    func remove(_ transfer: Transfer) {
+    func remove(_ transfer: CurlTransfer) {
         if transfers.removeValue(forKey: transfer.handle) != nil { curl_multi_remove_handle(multi, transfer.handle) }
     }
 

@@ -4,7 +4,7 @@ import NIOCore
 import NIOHTTP1
 
 /// One request and its answer, as an easy handle of libcurl. After its creation it is confined to the `TransferLoop`.
-final class Transfer: @unchecked Sendable {
+final class CurlTransfer: @unchecked Sendable {
     /// How the caller wants the answer.
     enum Reading {
         case whole
@@ -46,9 +46,9 @@ final class Transfer: @unchecked Sendable {
         if reading == .raw { set(CURLOPT_HTTP_TRANSFER_DECODING, 0) }
         redoubt_curl_set_callbacks(
             handle, Unmanaged.passUnretained(self).toOpaque(),
-            { context, _, _, _, _ in Transfer.of(context).willSend() },
-            { Transfer.of($3).received(headLine: UnsafeRawBufferPointer(start: $0, count: $2)) },
-            { Transfer.of($3).received(body: UnsafeRawBufferPointer(start: $0, count: $2)) })
+            { context, _, _, _, _ in CurlTransfer.of(context).willSend() },
+            { CurlTransfer.of($3).received(headLine: UnsafeRawBufferPointer(start: $0, count: $2)) },
+            { CurlTransfer.of($3).received(body: UnsafeRawBufferPointer(start: $0, count: $2)) })
     }
 
     deinit {
@@ -57,8 +57,8 @@ final class Transfer: @unchecked Sendable {
         message.deallocate()
     }
 
-    private static func of(_ context: UnsafeMutableRawPointer?) -> Transfer {
-        Unmanaged<Transfer>.fromOpaque(context!).takeUnretainedValue()
+    private static func of(_ context: UnsafeMutableRawPointer?) -> CurlTransfer {
+        Unmanaged<CurlTransfer>.fromOpaque(context!).takeUnretainedValue()
     }
 
     // MARK: Options
