@@ -122,7 +122,7 @@ class Courses(ClusterTest):
     def test_totals_and_searches_go_by_the_course(self):
         file = self.folder / "past.csv"
         file.write_text(
-            f"user_id,amount,currency,merchant,occurred_at\n{self.user},901,EUR,shop,2021-05-04T10:00:00Z\n"
+            f"user_id,amount,currency,merchant,occurred_at\n{self.user},901.00,EUR,shop,2021-05-04T10:00:00Z\n"
         )
         self.nodes.redoubt("import", file)
         self.pay(amount=902, occurred_at="2021-05-04T11:00:00Z")

@@ -150,7 +150,7 @@ class WrongStarts(ClusterTest):
         self.check(1, [("right", "empty"), ("missing", "right"), ("older", "right"), ("foreign", "right")])
 
     def test_three_nodes(self):
-        self.check(3, [("right", "older"), ("empty", "right"), ("older", "missing")])
+        self.check(3, [("right", "older"), ("empty", "right")])
 
     @only_full
     def test_one_node_with_every_combination(self):

@@ -23,7 +23,7 @@ FIRST_RULES = RELEASES / "0.5.0/first-rule-language"
 # These start as they are, and wait for the finish of the upgrade. All others go through the conversion.
 ROLLING = {LAST_RELEASE, FIRST_RULES}
 # The others need --full. The test with kills opens that of 0.3.0.
-ALWAYS_OPENED = {RELEASES / "0.1.0", RELEASES / "0.4.0", ON_ROCKSDB, *ROLLING}
+ALWAYS_OPENED = {RELEASES / "0.1.0", RELEASES / "0.4.0", *ROLLING}
 
 # Today's version rounds amounts otherwise, and has another measure of a model's precision and drift.
 CONVERTED = {"cluster_version", "sequence_digest", "precision", "psi"}

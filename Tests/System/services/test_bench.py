@@ -9,6 +9,7 @@ ONE_PASS = ("--passes", 1, "--batch-size", 50, "--batch-connections", 1)
 
 
 class Bench(ClusterTest):
+    @only_full
     def test_detect_measures_with_counters(self):
         model = REPOSITORY / "cluster/models/default.model"
         size = ("--payments", 1_000, "--users", 50, "--seconds", 0)
