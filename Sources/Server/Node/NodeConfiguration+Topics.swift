@@ -106,7 +106,10 @@ extension NodeConfiguration {
     {
         let payments = entries.filter { $0.source.holds == .payments }
         let tables = Set(payments.filter { $0.source.mapping != nil }.map(\.source.name))
-        guard tables.count > 1 else { return entries.map(\.source) }
+        let lacksPrefix = payments.contains {
+            !$0.statesPrefix && $0.source.name != topic && tables.contains($0.source.name)
+        }
+        guard tables.count > 1, lacksPrefix else { return entries.map(\.source) }
         func prefix(of entry: Entry) -> String {
             let name = entry.source.name
             return entry.statesPrefix || name == topic || !tables.contains(name)

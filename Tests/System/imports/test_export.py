@@ -124,19 +124,17 @@ class Export(ImportTest):
             self.folder / "changed.ndjson", [exported(cluster, "--user", "user 0")[0] | {"amount": 7}]
         )
         self.assertIn("was used before, with other content", cluster.refusal("import", changed))
-        self.check_a_reference_that_is_found_taken_late(cluster)
+        self.check_a_taken_reference_among_newer_rows(cluster)
         self.check_interruptions(cluster)
 
-    def check_a_reference_that_is_found_taken_late(self, cluster: Cluster) -> None:
+    def check_a_taken_reference_among_newer_rows(self, cluster: Cluster) -> None:
         file = self.folder / "later.csv"
         rows = [f"{name},2025-01-02,zed,1" for name in [17, *range(10_000, 14_000)]]
         file.write_text("\n".join(["id,date,user_id,amount", *rows]))
-        done = subprocess.run(
-            [PROGRAM, "import", file], env=cluster.environment, capture_output=True, text=True, check=True
-        )
-        self.assertRegex(done.stderr, "(?s)To import: 4001 .*the cluster has the reference '17'")
-        references = [row["reference"] for row in exported(cluster, "--user=zed")]
-        self.assertEqual((len(references), references.count(None)), (4001, 1))
+        self.assertIn("the cluster has the reference '17'", cluster.refusal("import", file))
+        self.assertEqual(exported(cluster, "--user=zed"), [])
+        file.write_text("\n".join(["id,date,user_id,amount", *rows[1:]]))
+        self.assertEqual(cluster.redoubt("import", file)["payments"], 4000)
 
         # A row that is a day newer than all payments may still be one of them. The last one is in a second request.
         for last, counts in ((30_000, "2002 .*labels.$"), (10_000, "2001 .*has 1 rows already")):
