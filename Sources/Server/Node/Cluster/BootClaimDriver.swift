@@ -103,11 +103,11 @@ actor BootClaimDriver {
         } catch FileError.damaged(let path, let reason) {
             throw NodeFault.identityDamaged(.damaged(path: path, reason: reason))
         }
+        try identity.map(checkIsOwn)
         // A crash may have interrupted the move of an old life.
         guard directory.givenUpReason == nil else { return identity }
         if identity == nil, directory.hasLog { throw NodeFault.identityMissing(path: directory.identity) }
         if !directory.hasLog, directory.hasCheckpoint { throw NodeFault.logMissing(path: directory.log) }
-        try identity.map(checkIsOwn)
         return identity
     }
 
