@@ -156,7 +156,8 @@ let package = Package(
         .library("CXXHash", apt: ["libxxhash-dev"]),
         .library("CChecksum", apt: ["libisal-dev"]),
         .library("CCurl", apt: ["libcurl4-openssl-dev"]),
-        .library("CICU", apt: ["libicu-dev"]),
+        .target(
+            name: "CICU", path: "Sources/C/CICU", linkerSettings: [.linkedLibrary("icuuc"), .linkedLibrary("icui18n")]),
         .library("CSystemd", apt: ["libsystemd-dev"]),
         .shim("CMappedFile"),
         .shim("CMemoryKeeper"),

@@ -36,7 +36,8 @@ struct EncodingGuess {
 
     private static func certainName(ofWords words: [UInt8]) -> String? {
         // ICU's doubt does not matter for letters such as ä and é, which its usual candidates share.
-        if decoded(words, from: western) == decoded(words, from: "windows-1250") { return western }
+        let candidates = [western, "windows-1250", "windows-1254"]
+        if Set(candidates.map { decoded(words, from: $0) }).count == 1 { return western }
         let guesses = all(for: words[...]).filter { $0.isOfSingleBytes && $0.confidence > noConfidence }
         guard let best = guesses.first else {
             return Set(words.filter { $0 >= 0x80 }).count <= fewCharacters ? western : nil

@@ -21,10 +21,10 @@ public final class TextDecoder {
     public private(set) var encoding: String?
     /// Whether it is ICU's guess, and not one of Unicode's encodings, which can't be mistaken.
     public private(set) var isGuessed = false
-    private let converter = UnsafeMutablePointer<redoubt_converter>.allocate(capacity: 1)
+    private var converter: OpaquePointer?
     private var hasBegun = false
 
-    public init() { converter.initialize(to: redoubt_converter()) }
+    public init() {}
 
     /// Nil if ICU knows no encoding of this name.
     public convenience init?(encoding name: String) {
@@ -33,10 +33,7 @@ public final class TextDecoder {
         guard use(Self.meantEncodings[key] ?? name) else { return nil }
     }
 
-    deinit {
-        redoubt_close_converter(converter)
-        converter.deallocate()
-    }
+    deinit { redoubt_close_converter(converter) }
 
     /// A whole text in UTF-8, without its byte-order mark.
     public static func utf8(of bytes: [UInt8]) throws(UnreadableText) -> [UInt8] {
@@ -70,9 +67,10 @@ public final class TextDecoder {
     }
 
     private func use(_ name: String) -> Bool {
-        redoubt_close_converter(converter)
+        guard let opened = redoubt_open_converter(name) else { return false }
+        redoubt_close_converter(exchange(&converter, with: opened))
         encoding = name
-        return redoubt_open_converter(converter, name)
+        return true
     }
 
     private func withoutMark(_ piece: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
