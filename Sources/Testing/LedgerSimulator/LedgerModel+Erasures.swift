@@ -4,7 +4,8 @@ internal import Ledger
 /// Which payments an erasure keeps from being stored again.
 extension LedgerModel {
     func mustLeaveOut(_ record: ProposedRecord) -> Bool {
-        record.occurredAtMicroseconds <= erasureTimes[record.userKey] ?? .min || erasedIDs[record.id] == record.userKey
+        record.occurredAtMicroseconds <= erasureTimes[record.userKey] ?? .min
+            || erasedPayments[record.id] == record.userKey
     }
 
     /// The sweep decides about the ids and references of deleted payments that come with another customer, and about those

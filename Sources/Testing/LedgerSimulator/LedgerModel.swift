@@ -81,7 +81,7 @@ struct LedgerModel {
     var latestEvent: Int64 = 0
     /// When each customer was last erased, and the customer of each payment that version 0.6 has erased.
     var erasureTimes: [UInt64: Int64] = [:]
-    var erasedIDs: [TransactionID: UInt64] = [:]
+    var erasedPayments: [TransactionID: UInt64] = [:]
     /// The customers who have not come back.
     var erasedUsers: Set<UInt64> = []
     /// The number of each customer's last erasure.
@@ -216,7 +216,7 @@ struct LedgerModel {
             settings.erasures.insert(request)
             settings.endAllowances(of: users)
             for (id, payment) in payments where users.contains(payment.user) && version >= .v0_6 {
-                erasedIDs[id] = payment.user
+                erasedPayments[id] = payment.user
             }
             delete(at: observed.at) { users.contains($1.user) }
             letters.removeAll { $0.user.map(users.contains) ?? false }

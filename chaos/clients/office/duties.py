@@ -78,6 +78,8 @@ def _import_past(clerk: Clerk, customer: Customer, chance: random.Random) -> Non
     question = {"transaction_ids": [line["transaction_id"]], "occurred_at": line["occurred_at"]}
     known = clerk.ask("POST /import/matches", body=[question]).body["known"]
     assert known == [{"line": 1, "transaction_id": line["transaction_id"]}], f"an import would count twice: {known}"
+    # A second import claims it, so that digests, snapshots and backups have such rows too.
+    _import(clerk, [{"stored": line["transaction_id"]}], "name=office-overlap")
 
 
 def serve_customer(books: Books, chance: random.Random) -> None:
@@ -117,7 +119,7 @@ def tries(clerk: Clerk, customer: Customer) -> str:
 
 
 def undo_import(books: Books, chance: random.Random) -> None:
-    """A customer has one payment from a good import and two from a wrong one, which two people undo.
+    """A customer has one payment from a good import. A wrong import repeats it and adds two, and two people undo that.
 
     Each new leader begins the replay again, so an undo may last until the faults end. The run limits the wait
     from then on.
@@ -127,7 +129,7 @@ def undo_import(books: Books, chance: random.Random) -> None:
     customer = Customer(name)
     good, *wrong = (_payment(customer, days, amount, chance) for days, amount in ((10, 20), (6, 2_000), (5, 3_000)))
     label = {"transaction_id": good["transaction_id"], "label": "fraud", "labelled_at": wrong[-1]["occurred_at"]}
-    answers = [_import(ida, [good]), _import(ida, [*wrong, label], f"name={name}")]
+    answers = [_import(ida, [good]), _import(ida, [good, *wrong, label], f"name={name}")]
     assert all(answer.status < 300 for answer in answers), f"no undo is under way, and imports get {answers}"
     assert (counts := tries(ida, customer)) == "0 of 3", f"the counters of {name} say {counts} before the undo"
 

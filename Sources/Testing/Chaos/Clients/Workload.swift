@@ -13,6 +13,8 @@ import HTTPSClient
 final class Workload: @unchecked Sendable {
     private static let labelledPayments = 6
     private static let lists = 3
+    /// So many payments with a key, and so many batches, are read by a client that waits for the answer.
+    private static let firstReads = 10
     private static let users = 24
     private static let remembered = 4_000
     private static let pauseMilliseconds = 15...70
@@ -68,7 +70,10 @@ final class Workload: @unchecked Sendable {
     /// Acknowledged payments with a key that no reader has asked for. Only the answer has their ids, so they are never
     /// among `underWay`.
     private var unreadKeyed: [String] = []
+    /// The ids of the second lines of acknowledged batches, likewise.
+    private var unreadLines: [String] = []
     private var invalidPayments = 0
+    private var followingReads = (keyed: 0, lines: 0)
     private var isRunning = true
 
     init(_ cluster: TestCluster, _ recorder: HistoryRecorder, seed: UInt64) {
@@ -174,6 +179,9 @@ final class Workload: @unchecked Sendable {
         let ids = result.transactions ?? operation.transactions
         known = (known + ids).suffix(200)
         if operation.kind == .payKeyed, result.outcome == .ok { unreadKeyed = (unreadKeyed + ids).suffix(50) }
+        if operation.kind == .batch, result.outcome == .ok {
+            unreadLines = (unreadLines + ids.dropFirst().prefix(1)).suffix(50)
+        }
         if result.outcome != .ok {
             doubtful = (doubtful + ids).suffix(50)
         } else if !operation.goesThroughBrokers, let id = ids.last {
@@ -212,6 +220,14 @@ final class Workload: @unchecked Sendable {
         let number = recorder.nextOperation()
         // A run that is mostly an outage has too few calls to leave these to chance.
         if invalidPayments < 6 { return payInvalid(number, using: &random) }
+        if followingReads.keyed < Self.firstReads, let id = unreadKeyed.popLast() {
+            followingReads.keyed += 1
+            return .read(id, local: false, number: number)
+        }
+        if followingReads.lines < Self.firstReads, let id = unreadLines.popLast() {
+            followingReads.lines += 1
+            return .read(id, local: false, number: number)
+        }
         switch Int.random(in: 0..<100, using: &random) {
         case 0..<26: return remember(pay(number, using: &random))
         case 26..<38: return remember(.pay(payment(id: nil), number: number, key: "chaos-\(seed)-\(number)"))
