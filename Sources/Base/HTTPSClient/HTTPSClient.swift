@@ -49,6 +49,12 @@ package final class HTTPSClient: Sendable {
         self.proxies = proxies
     }
 
+    /// Trusts only the authorities in this file, or without one those of the system.
+    package static func trusting(_ authorityPath: String?) throws(HTTPSError) -> HTTPSClient {
+        guard let authorityPath else { return HTTPSClient() }
+        return try HTTPSClient(authorityPath: authorityPath)
+    }
+
     /// The certificates in the client's own files.
     func certificates() throws -> [NIOSSLCertificate] {
         try authorities.withLock { try $0.current() }.files.flatMap(\.certificates)

@@ -49,7 +49,7 @@ public final class IdentityProvider: Sendable {
         self.settings = settings
         self.verifier = verifier
         self.logger = logger
-        state = Mutex(State(client: try settings.client()))
+        state = Mutex(State(client: try HTTPSClient.trusting(settings.authorityPath)))
         try readClientSecret()
         if settings.policy.takesRolesFromScopes {
             logger.warning("roles come from scopes: people choose their own role unless the provider restricts scopes")
@@ -109,7 +109,7 @@ public final class IdentityProvider: Sendable {
         case .discovered: break
         }
         // The file of its authority may have changed.
-        let client = try settings.client()
+        let client = try HTTPSClient.trusting(settings.authorityPath)
         state.withLock { $0.client = client }
         if let address { try take(try await get(address), from: "\(address)") }
         guard address == nil || settings.console != nil else { return }
@@ -184,10 +184,4 @@ struct ProviderFault: Error, CustomStringConvertible {
     let description: String
 
     init(_ description: String) { self.description = description }
-}
-
-extension ProviderSettings {
-    fileprivate func client() throws -> HTTPSClient {
-        try authorityPath.map { try HTTPSClient(authorityPath: $0) } ?? HTTPSClient()
-    }
 }

@@ -35,7 +35,7 @@ struct KafkaTokenEndpoint: Sendable {
         self.form = form
         let authority = try login.optionalString("authority")
         do {
-            client = try authority.map { try HTTPSClient(authorityPath: $0) } ?? HTTPSClient()
+            client = try .trusting(authority)
         } catch {
             throw login.error("authority", "\(error)")
         }

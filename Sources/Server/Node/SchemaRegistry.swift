@@ -57,7 +57,7 @@ struct SchemaRegistry: Sendable {
         }
         let authority = try section.optionalString("authority")
         do {
-            client = try authority.map { try HTTPSClient(authorityPath: $0) } ?? HTTPSClient()
+            client = try .trusting(authority)
         } catch {
             throw section.error("authority", "\(error)")
         }

@@ -2,6 +2,7 @@
 
 import json
 import shutil
+import socket
 import subprocess
 import unittest
 from contextlib import suppress
@@ -10,7 +11,7 @@ from pathlib import Path
 from clusters import ClusterTest
 from programs import PROGRAM, only_full, run
 from skips import NEEDS_ROOT, has_namespaces
-from waiting import eventually
+from waiting import PATIENCE_SECONDS, eventually
 
 PAYMENT = {"amount": 4, "currency": "EUR", "merchant": "bakery"}
 # Loaded into the node. The first flush of a table after the file `fail` has appeared reports a lost write.
@@ -92,7 +93,13 @@ class OneNode(ClusterTest):
         key.write_text("5" * 64 + "\n")
         self.assertIn("check the setting sealing_key", self.node.script("start", 1, fails=True))
         key.write_text(right)
-        self.node.script("start", 1)
+        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
+            systemd.bind(str(self.folder / "notify"))
+            systemd.settimeout(PATIENCE_SECONDS)
+            self.node.variables["NOTIFY_SOCKET"] = systemd.getsockname()
+            self.node.script("start", 1)
+            while not (message := systemd.recv(4096)).startswith(b"READY=1\n"):
+                self.assertRegex(message, b"^STATUS=")
         self.assertEqual(eventually("the profile", lambda: self.answer("/users/ada/profile"))["payments"], 1)
 
     @only_full
