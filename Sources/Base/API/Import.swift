@@ -5,6 +5,8 @@ public struct ImportReceipt: Codable, Equatable, Sendable {
     public var duplicates = 0
     /// Payments from before their customers' erasures, which were left out. Nil if there were none.
     public var erased: Int?
+    /// The ids of those payments. Only a dry run has them.
+    public var erasedPayments: [String]?
     /// Labels that took effect.
     public var labels = 0
     /// Labels whose payment has this verdict already, or a label that is not older.

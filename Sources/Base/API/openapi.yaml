@@ -522,6 +522,7 @@ paths:
                   payments: { type: integer, description: New ones. }
                   duplicates: { type: integer, description: Payments that the cluster had already. }
                   erased: { type: integer, description: Payments from before their customers' erasures. They were left out. }
+                  erased_payments: { type: array, items: { type: string }, description: The ids of those payments. Only in a dry run. }
                   labels: { type: integer, description: Labels that took effect. }
                   unchanged_labels:
                     type: integer

@@ -78,11 +78,13 @@ struct AmountSummary {
         }
     }
 
-    /// Few shops have a usual order of 500 without cents, but many have one of 5.00.
+    /// Few shops have a usual order of 500 without cents, but many have one of 5.00. Prices such as 199 may be either.
     var areLikelyMinorUnits: Bool {
         !hasWrittenDecimals
-            && tallies.contains {
-                $0.decimals > 0 && $0.median >= 500 * $0.unit && !Self.usuallyWhole.contains("\($0.currency)")
+            && tallies.contains { tally in
+                guard tally.decimals > 0, !Self.usuallyWhole.contains("\(tally.currency)") else { return false }
+                let endInNine = tally.occurrences.filter { $0.key / tally.unit % 10 == 9 }.values.reduce(0, +)
+                return tally.median >= (2 * endInNine >= tally.count ? 99 : 500) * tally.unit
             }
     }
 

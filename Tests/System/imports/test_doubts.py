@@ -30,6 +30,11 @@ class Doubts(ReadingTest):
         self.assertIn("--no-minor-units", self.refusal(file))
         amounts = [self.lines(file, option)[0]["amount"] for option in ("--minor-units", "--no-minor-units")]
         self.assertEqual(list(map(float, amounts)), [10.99, 1099])
+        self.assertIn("--no-minor-units", self.refusal(self.table("note", ["a"], amount="199")))
+
+    def test_two_files_with_one_reference_and_two_amounts_are_refused(self):
+        files = [self.file(f"{amount}.csv", HEADER, f"o1,2025-03-01,ada,{amount},EUR") for amount in ("5.50", "7.50")]
+        self.assertIn("parts of one order", self.refusal(*files))
 
     def test_minor_units_that_providers_count_differently_need_their_digits(self):
         for currency, written, digits in (("ISK", "1500000", 2), ("IDR", "15000", 0)):
@@ -77,6 +82,7 @@ class Overlaps(ImportTest):
         self.shop.redoubt("import", self.write("orders.csv", "1,2025-03-02,ada,5.50,EUR"))
         payouts = self.write("payouts.csv", "1,2025-04-02,seller,90.50,EUR")
         self.assertRegex(self.said("import", payouts), "(?s)--reference-prefix.*exit 1")
+        self.assertIn("exit 1", self.said("import", self.write("part.csv", "1,2025-03-02,ada,2.50,EUR")))
         self.shop.redoubt("import", payouts, "--reference-prefix=payouts:")
         self.assertEqual(self.shop.ask("GET", "/transactions/payouts:1")["user_id"], "seller")
 
@@ -88,7 +94,7 @@ class Overlaps(ImportTest):
         labels = self.write("labels.csv", *(f"{name},fraud,2025-05-01" for name in ("n2", "1", "ch_1")), header=header)
         self.assertIn("2 payments and other events, 2 labels", self.said("import", file, "--labels", labels, "--check"))
         self.assertEqual(self.shop.redoubt("import", file, "--labels", labels)["labels"], 2)
-        self.shop.redoubt("users", "erase", "eve")
+        self.shop.redoubt("users", "erase", "bob")
         self.assertIn("0 payments and other events, 0 labels", self.said("import", file, "--labels", labels, "--check"))
 
     def undo(self):

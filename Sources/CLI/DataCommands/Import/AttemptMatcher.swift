@@ -98,7 +98,9 @@ struct AttemptMatcher {
             guard let holder = row.holders[name], holder.outcome != PaymentOutcome.declined.name else { continue }
             // Tables of guests may share ids, a day and a currency by chance. A provider's ids are its own.
             let isSameOrder = attempt.isFromProvider || !attempt.customer.isEmpty && attempt.customer == holder.userID
-            if holder.differsOnlyInAmount == true, isSameOrder,
+            // A live payment has the amount before its capture. An imported one may be another part of the order.
+            let isSamePayment = holder.cameLive ? isSameOrder : attempt.isFromProvider && name == attempt.own
+            if holder.differsOnlyInAmount == true, isSamePayment,
                 !(holder.references ?? []).contains(where: attempt.isRival),
                 claimed.insert(holder.transactionID).inserted
             {

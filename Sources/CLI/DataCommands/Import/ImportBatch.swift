@@ -18,7 +18,16 @@ struct ImportBatch: Sendable {
             + "This row is imported without it"
     }
 
-    /// The body without the references that other payments have; nil if there are none.
+    func labelCount(ofPayments ids: Set<String>) throws -> Int {
+        try body.split(separator: UInt8(ascii: "\n")).count { line in
+            let members = try line.withUnsafeBytes { try JSONRows.members(of: $0) }
+            return members.first?.name == "label"
+                && members.contains { $0.name == "transaction_id" && ids.contains($0.text) }
+        }
+    }
+
+    /// The body without the second ids that other payments have. Nil if there are none, or if a payment has taken a row's
+    /// reference since the plan was made: only a new plan can tell whether the two are the same.
     func withoutTakenReferences(ask: ([UInt8]) async throws -> ImportMatches) async throws -> [UInt8]? {
         var lines = body.split(separator: UInt8(ascii: "\n"))
         var questions: [UInt8] = []
@@ -48,6 +57,9 @@ struct ImportBatch: Sendable {
             // The plan has found that the row is new, so a like payment with its second id is another attempt.
             let alike = answer.known.filter { $0.references != nil }.map { request.linesBefore + $0.line - 1 }
             taken.formUnion(alike.filter { asked.indices.contains($0) && asked[$0].field != "reference" })
+        }
+        guard !taken.contains(where: { asked.indices.contains($0) && asked[$0].field == "reference" }) else {
+            return nil
         }
         var warnings = RowRemarks()
         var used = Set(asked.filter { $0.field == "reference" }.map(\.name))

@@ -117,7 +117,7 @@ struct ImportCommand: AsyncParsableCommand {
         var expected = ImportReceipt()
         expected.payments = plan.payments
         expected.labels = plan.lines - plan.payments
-        if onlyChecks, let client { try await correct(&expected, byDryRunOf: plan, at: client) }
+        if onlyChecks, target.isUpgraded, let client { try await correct(&expected, byDryRunOf: plan, at: client) }
         report(plan, expected)
         guard !onlyChecks else { return }
         guard let client else {
@@ -169,14 +169,16 @@ struct ImportCommand: AsyncParsableCommand {
     private func correct(_ expected: inout ImportReceipt, byDryRunOf plan: ImportPlan, at client: ClusterClient)
         async throws
     {
+        var erased: Set<String> = []
         while let next = try plan.next(lines: batch) {
             let receipt: ImportReceipt = try await Self.deliver(
                 .importing(next.body, isDryRun: true), to: client, seconds: deadline)
             expected.payments -= receipt.duplicates + (receipt.erased ?? 0)
             expected.duplicates += receipt.duplicates
-            expected.erased = receipt.erased.map { $0 + (expected.erased ?? 0) } ?? expected.erased
-            // A label that is unknown here may be about a payment of an earlier batch.
-            expected.labels -= receipt.unchangedLabels
+            erased.formUnion(receipt.erasedPayments ?? [])
+            expected.erased = erased.isEmpty ? nil : erased.count
+            // Other labels that are unknown here are about payments of earlier batches.
+            expected.labels -= receipt.unchangedLabels + (erased.isEmpty ? 0 : try next.labelCount(ofPayments: erased))
             expected.unchangedLabels += receipt.unchangedLabels
         }
     }

@@ -13,7 +13,8 @@ import Tables
 /// second id instead wait in a further sort. Refunds come last: see `LiveOrders` and `RefundTotals`.
 final class ImportPlan {
     private static let twoTables =
-        ". If two tables have the same ids, import each by itself, and give one a --reference-prefix"
+        ". If two tables have the same ids, import each by itself, and give one a --reference-prefix. If the two are parts "
+        + "of one order, put them into one file. If an earlier import was wrong, undo it"
     private static let bytesPerBatch = 4 << 20
     /// So many rows are matched together. The attempts of one order stay together up to the larger number.
     private static let rowsPerPart = (usual: 1_000, most: 20_000)
@@ -240,7 +241,10 @@ final class ImportPlan {
         try add(payment, isNew: false, isStored: row.isNew)
         guard row.isNew else { return }
         known += 1
-        try stored.add(Array((#"{"stored":"\#(id)"}"# + "\n").utf8), key: DiskSort.Key(UInt64(stored.count), 0, 0, 0))
+        if target.isUpgraded {
+            try stored.add(
+                Array((#"{"stored":"\#(id)"}"# + "\n").utf8), key: DiskSort.Key(UInt64(stored.count), 0, 0, 0))
+        }
         if row.hasOtherAmount {
             warnings.add("the cluster has '\(id)' with another amount, and keeps that", at: place(payment))
         }

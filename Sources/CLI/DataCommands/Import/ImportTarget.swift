@@ -10,6 +10,8 @@ struct ImportTarget {
     private(set) var declared: [DeclaredField] = []
     /// The time of its newest payment; nil if it has none.
     private(set) var newest: Int64?
+    /// False during an upgrade, when a node of the last release may get the import. That knows no claims and no dry run.
+    private(set) var isUpgraded = true
 
     /// An empty cluster, for a dry run.
     init() {}
@@ -29,6 +31,8 @@ struct ImportTarget {
                     `redoubt retention show`, run `redoubt retention off`, and set it again after the import
                     """)
             }
+            let status: ClusterStatus = try await client.send(.get("/cluster"))
+            isUpgraded = status.clusterVersion == ClusterVersion.latest.description
             let list: PlaceholderList = try await client.send(.get("/placeholders"))
             placeholders = Placeholders(list.valuesByField)
             let rules: RuleVersion = try await client.send(.get("/rules"))

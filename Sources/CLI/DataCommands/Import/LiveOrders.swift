@@ -73,7 +73,7 @@ extension PlannedRow {
 extension ImportMatches.Known {
     /// An imported row is found by its transaction id, unless its file has changed. Even then that id begins with the row's
     /// time, which is a whole second in a provider's file. A live payment's id begins with the time of its arrival.
-    fileprivate var cameLive: Bool {
+    var cameLive: Bool {
         guard references != nil, let id = TransactionID(transactionID),
             let time = occurredAt.flatMap({ RFC3339.microseconds(from: $0) })
         else { return false }

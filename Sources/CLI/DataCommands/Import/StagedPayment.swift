@@ -85,14 +85,10 @@ struct StagedPayment: ByteCodable {
         (earlierIDs, labels) = try (reader.readArray(), reader.readArray())
     }
 
-    /// As the `AttemptMatcher` judges two payments with one reference. A spreadsheet may have dropped the seconds, and less
-    /// may have been captured since.
+    /// As `POST /import/matches` judges two rows with one reference. A spreadsheet may have dropped the seconds.
     func resembles(_ other: StagedPayment) -> Bool {
-        guard isPaid == other.isPaid, abs(microseconds - other.microseconds) <= Self.sameTimeMicroseconds else {
-            return false
-        }
-        return essentials.drop { $0 != UInt8(ascii: ",") } == other.essentials.drop { $0 != UInt8(ascii: ",") }
-            || isPaid && !attempt.customer.isEmpty && attempt.customer == other.attempt.customer
+        isPaid == other.isPaid && abs(microseconds - other.microseconds) <= Self.sameTimeMicroseconds
+            && essentials.drop { $0 != UInt8(ascii: ",") } == other.essentials.drop { $0 != UInt8(ascii: ",") }
     }
 
     /// The other attempts of its order have other references, so the first sort does not bring them together.

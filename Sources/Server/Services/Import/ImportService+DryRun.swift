@@ -24,6 +24,7 @@ extension ImportService {
         }
         receipt.payments = new.count
         receipt.erased = erased.isEmpty ? nil : erased.count
+        receipt.erasedPayments = erased.isEmpty ? nil : erased.sorted().map(\.description)
 
         let labelled = labels.map(\.id).filter { !new.contains($0) }
         let found = try await coordinator.query(.linearizable) {
