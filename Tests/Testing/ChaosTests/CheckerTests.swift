@@ -217,11 +217,13 @@ struct CheckerTests {
 
     @Test("A status that says Protected after ten seconds of failed payments is found")
     func protection() {
-        func result(failingSeconds: Int64, warningNode: Int? = nil) -> CheckResult.Verdict {
+        func result(failingSeconds: Int64, downUntil: Int64 = 0, warningNode: Int? = nil) -> CheckResult.Verdict {
             verdict(ProtectionChecker()) { history in
                 for second in 10...10 + failingSeconds {
                     let at = second * 1_000_000
-                    history.calls.append(HistoryFixture.call(900, .pay, .unknown, ["txn_x"], at: at, status: 504))
+                    let isDown = second < downUntil
+                    history.calls.append(
+                        HistoryFixture.call(900, .pay, isDown ? .refused : .unknown, ["txn_x"], at: at, status: isDown ? nil : 504))
                     history.views += (1...3).map { (node: Int) in
                         HistoryFixture.record([
                             "node": node, "at": at, "ready": true, "isProtected": node != warningNode,
@@ -232,6 +234,7 @@ struct CheckerTests {
         }
         #expect(result(failingSeconds: 12) == .failed)
         #expect(result(failingSeconds: 8) == .passed)
+        #expect(result(failingSeconds: 12, downUntil: 15) == .passed)
         #expect(result(failingSeconds: 12, warningNode: 2) == .passed)
     }
 

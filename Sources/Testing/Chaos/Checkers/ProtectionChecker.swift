@@ -26,9 +26,10 @@ package struct ProtectionChecker: Checker {
 
     /// Each begins when the first of many failed payments was sent, and ends with the last one's answer.
     private static func outages(in history: RunHistory) -> [Range<Int64>] {
-        let payments = history.calls.filter { $0.isPayment && $0.node != CallRecord.brokers }.sorted {
-            $0.ended < $1.ended
-        }
+        // A node that does not run can't notice that payments fail. Its ten seconds begin with its start.
+        let payments = history.calls
+            .filter { $0.isPayment && $0.node != CallRecord.brokers && !($0.outcome == .refused && $0.status == nil) }
+            .sorted { $0.ended < $1.ended }
         var outages: [Range<Int64>] = []
         var lastSuccess: Int64 = 0
         var current: Range<Int64>?

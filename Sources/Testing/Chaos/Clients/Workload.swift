@@ -15,6 +15,8 @@ final class Workload: @unchecked Sendable {
     private static let lists = 3
     /// So many payments with a key, and so many batches, are read by a client that waits for the answer.
     private static let firstReads = 10
+    /// Until so many reads have overlapped their payment, such a client also asks for payments that are on their way.
+    private static let racingReads = 30
     private static let users = 24
     private static let remembered = 4_000
     private static let pauseMilliseconds = 15...70
@@ -74,6 +76,7 @@ final class Workload: @unchecked Sendable {
     private var unreadLines: [String] = []
     private var invalidPayments = 0
     private var followingReads = (keyed: 0, lines: 0)
+    private var racedReads = 0
     private var isRunning = true
 
     init(_ cluster: TestCluster, _ recorder: HistoryRecorder, seed: UInt64) {
@@ -170,7 +173,9 @@ final class Workload: @unchecked Sendable {
     ) async -> CallOutcome {
         let isPayment = [.pay, .payKeyed, .batch, .payInvalid].contains(operation.kind)
         if isPayment { underWay += operation.transactions }
+        let isRacing = operation.kind == .read && operation.transactions.contains(where: underWay.contains)
         let result = await call(operation)
+        if isRacing, result.outcome == .ok { racedReads += 1 }
         if let object = operation.object, result.outcome == .ok, let version = result.value.flatMap({ Int($0) }) {
             versions[object] = version
         }
@@ -226,6 +231,9 @@ final class Workload: @unchecked Sendable {
         }
         if followingReads.lines < Self.firstReads, let id = unreadLines.popLast() {
             followingReads.lines += 1
+            return .read(id, local: false, number: number)
+        }
+        if racedReads < Self.racingReads, random.oneIn(2), let id = underWay.last {
             return .read(id, local: false, number: number)
         }
         switch Int.random(in: 0..<100, using: &random) {
