@@ -149,7 +149,7 @@ struct ConnectionFaultTests {
     @Test("A port without TLS, and one where nobody listens, are told apart")
     func ports() async throws {
         let server = try LoopbackSocket.listening()
-        let serving = Task.detached {
+        let serving = serve {
             let socket = try server.accepted()
             _ = try socket.read(1)
             try socket.write(Array("HTTP/1.1 400 Bad Request\r\nContent-Length: 0\r\n\r\n".utf8))

@@ -16,7 +16,7 @@ struct HTTPSClientTests {
     private func exchange(
         _ answers: [String], timeout: TimeAmount = .seconds(30), needsBody: Bool = true
     ) async throws -> [Result<HTTPSResponse, HTTPSError>] {
-        let serving = Task.detached { [server] in
+        let serving = serve { [server] in
             let socket = try server.accepted()
             for answer in answers {
                 _ = try socket.readHead()
@@ -84,7 +84,7 @@ struct HTTPSClientTests {
 
     @Test("A request is not repeated when its kept connection ends without an answer")
     func once() async throws {
-        let serving = Task.detached { [server] in
+        let serving = serve { [server] in
             do {
                 let kept = try server.accepted()
                 _ = try kept.readHead()
@@ -104,7 +104,7 @@ struct HTTPSClientTests {
 
     @Test("A request goes out as it was given, and to the address that was given")
     func head() async throws {
-        let serving = Task.detached { [server] in
+        let serving = serve { [server] in
             let socket = try server.accepted()
             defer { try? socket.write(Array("HTTP/1.1 204 No Content\r\n\r\n".utf8)) }
             return try socket.readHead()
@@ -135,7 +135,7 @@ struct HTTPSClientTests {
         let chunk = "10000\r\n" + String(repeating: "x", count: 0x10000) + "\r\n"
         let answer =
             "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n" + String(repeating: chunk, count: 40) + "0\r\n\r\n"
-        let serving = Task.detached { [server] in
+        let serving = serve { [server] in
             let socket = try server.accepted()
             _ = try socket.readHead()
             try socket.write(Array(answer.utf8))
