@@ -29,8 +29,9 @@ public struct ImportMatches: Codable, Equatable, Sendable {
         public var line: Int
         /// The id of the stored payment.
         public var transactionID: String
-        /// What distinguishes the attempts of one order. Nil unless the line's reference found the payment, or is free.
+        /// What distinguishes the attempts of one order.
         public var occurredAt, outcome: String?
+        /// Nil unless the line's reference found the payment, or is free.
         public var hasProviderReference: Bool?
         /// Nil unless the line's reference found the payment. A guest has no id.
         public var references: [String]?

@@ -654,9 +654,9 @@ paths:
                       properties:
                         line: { type: integer }
                         transaction_id: { type: string, description: The id of the stored payment. }
-                        occurred_at: { type: string, format: date-time, description: This and the next two come only if the line's reference found the payment or is free. }
+                        occurred_at: { type: string, format: date-time }
                         outcome: { enum: [authorised, declined] }
-                        has_provider_reference: { type: boolean }
+                        has_provider_reference: { type: boolean, description: Only if the line's reference found the payment or is free. }
                         references: { type: array, items: { type: string }, description: Its reference and its provider reference. Only if one of them found it. }
                         user_id: { type: string, description: Comes with the references unless the customer is a guest. }
                         is_reference_free: { type: boolean, description: True if it was found by its id and no payment has the line's reference. }

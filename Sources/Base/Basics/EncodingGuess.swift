@@ -31,7 +31,16 @@ struct EncodingGuess {
         if 2 * phrases.count(where: { String(validating: $0, as: UTF8.self) != nil }) >= max(phrases.count, 1) {
             return "UTF-8"
         }
-        return certainName(ofWords: [space] + phrases.flatMap { $0 + [space] })
+        let words = [space] + phrases.flatMap { $0 + [space] }
+        let name = certainName(ofWords: words)
+        return name == western && !areWestern(words) ? nil : name
+    }
+
+    /// ICU knows no Baltic, DOS or Mac code page, and takes them for Windows-1252. Their letters then are bytes without a
+    /// meaning, signs within words, or the Icelandic ð and þ.
+    private static func areWestern(_ words: [UInt8]) -> Bool {
+        let text = String(decoding: decoded(words, from: western), as: UTF8.self)
+        return !text.contains(#/[\u{80}-\u{9F}ðþÐÞ]|[A-Za-z][„”‚ƒ†‡ˆ‰Ž³¹¿¯][a-z]/#)
     }
 
     private static func certainName(ofWords words: [UInt8]) -> String? {

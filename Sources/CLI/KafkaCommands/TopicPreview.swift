@@ -30,10 +30,14 @@ struct TopicPreview: CommandResult {
     private static let missingTimeWarning =
         "payments have no occurred_at, so an update of one that was erased or has expired would be stored as a new "
         + "payment; map the time of the order"
+    private static let openUnitWarning =
+        "all amounts are whole numbers. If they are cents, give the mapping minor_units: true, and otherwise "
+        + "minor_units: false"
 
     let topic: String
     let records: [Record]
     let warnings: [String]
+    let hasOpenUnit: Bool
 
     init(
         _ newest: [KafkaTail.Record], of topic: String, _ converter: RecordConverter, sources: [TopicSource],
@@ -42,6 +46,7 @@ struct TopicPreview: CommandResult {
         let interpreter = RecordInterpreter(sources)
         var hasOrderWithoutTime = false
         var matches: [RecordInterpreter.Match] = []
+        var amounts: [(source: TopicSource, amount: Amount)] = []
         var collisions = IDCollisions(among: allSources)
         self.topic = topic
         records = newest.map { partition, original in
@@ -58,6 +63,7 @@ struct TopicPreview: CommandResult {
                     hasOrderWithoutTime = true
                 }
                 if case .payment(let payment) = event {
+                    if let match { amounts.append((match.source, payment.transaction.amount)) }
                     collisions.add(payment.transaction, of: match?.source ?? TopicSource(name: topic))
                 }
             } catch {
@@ -74,12 +80,17 @@ struct TopicPreview: CommandResult {
                 "none of these \(source.holds.rawValue) has the key \($0), which the mapping names"
             }
         }
+        hasOpenUnit = sources.contains { source in
+            let own = amounts.filter { $0.source == source }.map(\.amount)
+            return source.mapping?.leavesUnitOpen(
+                of: own.map { ($0.minorUnits, $0.currency.tag, $0.currency.exponent) }) == true
+        }
         warnings =
-            unusedSettings + collisions.warnings(about: sources)
+            (hasOpenUnit ? [Self.openUnitWarning] : []) + unusedSettings + collisions.warnings(about: sources)
             + (hasOrderWithoutTime && !sources.isEmpty ? [Self.missingTimeWarning] : [])
     }
 
-    var isFailure: Bool { records.contains { $0.reading == .deadLetter } }
+    var isFailure: Bool { hasOpenUnit || records.contains { $0.reading == .deadLetter } }
 
     var text: String {
         guard !records.isEmpty else { return "\(topic) has no records." }

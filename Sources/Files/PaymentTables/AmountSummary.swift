@@ -78,13 +78,15 @@ struct AmountSummary {
         }
     }
 
-    /// Few shops have a usual order of 500 without cents, but many have one of 5.00. Prices such as 199 may be either.
+    /// Few shops have a usual order of 500 without cents, but many have one of 5.00. Prices such as 199 may be either, and
+    /// so may smaller amounts if none is below 100.
     var areLikelyMinorUnits: Bool {
         !hasWrittenDecimals
             && tallies.contains { tally in
                 guard tally.decimals > 0, !Self.usuallyWhole.contains("\(tally.currency)") else { return false }
                 let endInNine = tally.occurrences.filter { $0.key / tally.unit % 10 == 9 }.values.reduce(0, +)
-                return tally.median >= (2 * endInNine >= tally.count ? 99 : 500) * tally.unit
+                let usual: Int64 = 2 * endInNine >= tally.count ? 99 : tally.smallest >= 100 * tally.unit ? 250 : 500
+                return tally.median >= usual * tally.unit
             }
     }
 

@@ -40,7 +40,9 @@ struct OwnColumns {
     private static func namesCustomersEmail(_ key: String) -> Bool {
         key.contains("mail")
             && key.wholeMatch(
-                of: #/(buyer|customer|client|user|payer|shopper|guest|billing|receipt)?e?mail(address|adresse)?/#)
+                of:
+                    #/(buyer|customer|client|user|payer|shopper|guest|contact|billing|receipt)?e?mail(address|adresse)?/#
+            )
                 != nil
     }
 

@@ -169,7 +169,9 @@ extension PaymentTable {
                 roles.append(.timeOfDay)
             }
             if ["payment", "sale", "purchase", "refund"].contains(text.lowercased()) { roles.append(.kind) }
-            if columns.keys[place].contains("refund"), columns.keys[place].contains("amount") {
+            if columns.keys[place].contains("refund"),
+                ["amount", "total"].contains(where: columns.keys[place].contains)
+            {
                 roles = [.refundedAmount]
             }
             for role in roles where !(role == .merchant && has(.merchantID)) {

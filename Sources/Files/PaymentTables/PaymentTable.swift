@@ -29,6 +29,8 @@ public final class PaymentTable {
     private(set) var decisions: ExportedDecisions?
     var counts = RowCounts()
     private(set) var unreadValues = UnreadValues()
+    private(set) var flagsOfPaid = UnreadValues()
+    var lastOrder: (name: String, amount: Int64)?
     private var examinedPlaces: [Int] = []
     /// An unread column whose name suggests an order's number.
     private var orderColumn: Int?
@@ -59,6 +61,7 @@ public final class PaymentTable {
         decisions = ExportedDecisions(table.columns)
         examinedPlaces = unreadPlaces
         unreadValues.watch(doubtfulPlaces)
+        flagsOfPaid.watch(flagPlaces)
         orderColumn = examinedPlaces.first { Self.namesOrder(table.columns.keys[$0]) }
         reportColumns()
     }
@@ -91,6 +94,8 @@ public final class PaymentTable {
             if counts.events < Self.examinedRows { reportUnreadColumns(row, at: examinedPlaces) }
             unreadValues.add(row)
             let written = try payment(row)
+            if written.course == .wentThrough { flagsOfPaid.add(row) }
+            if let orderColumn { checkItem(written, inOrder: orderColumn) }
             // An export has what its cluster took for real values.
             var cleaned = written
             let removed =

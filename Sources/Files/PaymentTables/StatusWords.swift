@@ -10,16 +10,24 @@ enum StatusWords {
         "settledsuccessfully", "capturedpendingsettlement", "requirescapture", "partiallypaid", "paidout", "refunded",
         "partiallyrefunded", "reversed", "disputed", "chargeback", "chargedback", "shipped", "delivered", "fulfilled",
         "confirmed", "posted", "booked", "cleared", "processed", "partcaptured", "bezahlt", "abgeschlossen",
-        "erfolgreich",
+        "erfolgreich", "payé", "payée", "accepté", "pagado", "aprobado", "completado", "pagato", "approvato",
+        "completato",
+        "pago", "aprovado", "betaald",
     ]
     /// Most shops use these for an order that goes on.
     private static let undecided: Set = ["processing", "inprogress"]
     private static let unpaid: Set = [
         "pending", "pendingpayment", "awaitingpayment", "open", "unpaid", "onhold", "draft", "checkoutdraft",
-        "incomplete", "requirespaymentmethod", "holded", "notpaid", "trash", "offen", "ausstehend",
+        "incomplete", "requirespaymentmethod", "holded", "notpaid", "trash", "offen", "ausstehend", "enattente",
+        "pendiente", "inattesa", "pendente",
     ]
-    private static let declineStems = ["declin", "reject", "fail", "refus", "denied", "fehlgeschlagen", "abgelehnt"]
-    private static let abandonStems = ["cancel", "expire", "void", "abandon", "storniert", "abgelaufen"]
+    private static let declineStems = [
+        "declin", "reject", "fail", "refus", "denied", "fehlgeschlagen", "abgelehnt", "échou", "rechaz", "fallid",
+        "rifiut", "fallit", "recusad", "geweigerd", "mislukt",
+    ]
+    private static let abandonStems = [
+        "cancel", "expire", "void", "abandon", "revert", "storniert", "abgelaufen", "annul", "anulad",
+    ]
     /// With these, a stem may concern another step than the payment, or mean its opposite.
     private static let qualifiers = ["refund", "payout", "dispute", "chargeback", "not", "nicht", "partial"]
 

@@ -2,11 +2,13 @@ import Tables
 
 /// The column that marks the rows of a provider's or a shop's test mode. No money has moved for those.
 struct TestMode {
-    private static let yes: Set<String> = ["true", "t", "yes", "1"]
-    private static let no: Set<String> = ["false", "f", "no", "0"]
+    static let yes: Set<String> = ["true", "t", "yes", "1"]
+    static let no: Set<String> = ["false", "f", "no", "0"]
     /// By the column's key.
     private static let marks: [String: Set<String>] = [
-        "livemode": no, "istest": yes, "testmode": yes, "istestmode": yes, "sandbox": yes, "issandbox": yes,
+        "livemode": no, "islive": no, "islivemode": no, "testtransaction": yes, "testpayment": yes, "testorder": yes,
+        "istesttransaction": yes, "istestpayment": yes, "istestorder": yes, "istest": yes, "testmode": yes,
+        "istestmode": yes, "sandbox": yes, "issandbox": yes,
         "mode": ["test", "sandbox"], "environment": ["test", "sandbox"],
     ]
 

@@ -74,6 +74,9 @@ struct TextDecoderTests {
             // Windows-1251 and Windows-1250.
             (bytes(header + "Мария", "\u{CC}\u{E0}\u{F0}\u{E8}\u{FF}"), 2),
             (bytes(header + "Jiří Černý;Plzeň", "\u{F8}\u{ED}\u{C8}\u{FD}\u{F2}"), 2),
+            // Code page 850, and Windows-1257.
+            (Array((header + "J").utf8) + [0x94] + "rg;Bonn".utf8, 2),
+            (Array((header + "Gra").utf8) + [0xFE] + "ina;Kaunas".utf8, 2),
             // Half a surrogate pair, and half a unit.
             ([0xFF, 0xFE, 0x3D, 0xD8, 0x61, 0x00], 1),
             ([0xFF, 0xFE, 0x61, 0x00, 0x0A, 0x00, 0x61], 2),

@@ -1,5 +1,6 @@
 import Basics
 import Coordinator
+import Events
 import Foundation
 import Kafka
 import KafkaIngest
@@ -342,6 +343,19 @@ private struct RandomField {
     ])
     func `names its customer by a member of its key`(place: String, key: String) throws {
         #expect(try payment("user_id: \(place)", key: key)?.userID == "42")
+    }
+
+    @Test func `is no guest's for a binary key`() throws {
+        #expect(throws: RecordFault.self) { try payment("user_id: $key", key: "\0\0\0\0\0\0\u{12}g") }
+    }
+
+    @Test func `has amounts like cents only if its mapping says what they are`() throws {
+        func isOpen(_ setting: String, _ minorUnits: Int64) throws -> Bool {
+            try RecordMapping(yaml: "columns: {user_id: buyer}\n\(setting)", for: .payments)
+                .leavesUnitOpen(of: [(minorUnits, .init("EUR")!, 2)])
+        }
+        #expect(
+            try [isOpen("", 109_900), isOpen("", 1_099), isOpen("minor_units: false", 109_900)] == [true, false, false])
     }
 
     @Test func `has the statuses of a file, and is decided while it is unpaid`() throws {

@@ -21,8 +21,38 @@ class Doubts(ReadingTest):
         self.assertIn("--value outcome:WORD", self.refusal(self.table("status", ["00", "05"])))
         self.assertIn("may mark refunds", self.refusal(self.table("is_refund", ["0", "1"])))
 
+    def test_flags_codes_and_other_languages_stop_it_too(self):
+        doubts = {
+            "Paid": (["Yes", "No"], "which payments failed"),
+            "order_status_id": (["2", "6"], "which payments failed"),
+            "estado": (["aprobado", "rechazado"], "which payments failed"),
+            "status,success": (["completed,true", "completed,false"], "success differs"),
+            "type": (["debit", "credit"], "may mark refunds"),
+            "test": (["false", "true"], "may mark test payments"),
+        }
+        for name, (cells, doubt) in doubts.items():
+            self.assertIn(doubt, self.refusal(self.table(name, cells)))
+        skipping = ("--column=kind=test", "--value=kind:true=skip", "--value=kind:*=")
+        self.assertEqual([row["reference"] for row in self.lines(self.folder / "a.csv", *skipping)], ["o0"])
+
+    def test_rows_that_may_be_one_payment_stop_it(self):
+        items = self.file("items.csv", "order_" + HEADER + ",sku", *(f"o1,2025-03-01,ada,9.50,EUR,{s}" for s in "AB"))
+        self.assertIn("--column id='order_id'", self.refusal(items))
+        self.assertEqual(len(self.lines(items, "--column=id=order_id")), 1)
+        rows = ("o1,2025-03-01,ada,9.50,EUR,authorized", "o1,2025-03-02,ada,9.50,EUR,settled")
+        steps = self.file("steps.csv", HEADER + ",status", *rows)
+        self.assertIn("steps of one payment", self.refusal(steps))
+        self.assertEqual(len(self.lines(steps, "--value=outcome:settled=skip")), 1)
+
     def test_ordinary_columns_raise_no_doubt(self):
-        for name, cells in (("cvc_check", ["pass", "fail"]), ("item", ["Failed State", "Dune", "Emma"])):
+        ordinary = {
+            "cvc_check": ["pass", "fail"],
+            "item": ["Failed State", "Dune", "Emma"],
+            "newsletter": ["accepted", "declined"],
+            "status,success": ["completed,true", "failed,false"],
+            "card_type": ["debit", "credit"],
+        }
+        for name, cells in ordinary.items():
             self.assertEqual(len(self.lines(self.table(name, cells, amount="120"))), len(cells))
 
     def test_amounts_like_cents_need_a_unit(self):
@@ -62,7 +92,7 @@ class Overlaps(ImportTest):
     def test_one_shop(self):
         self.shop = self.cluster()
         self.shop.script("up", "--nodes", 1, "--no-model")
-        for check in (self.live_payments, self.two_tables, self.counts_of_the_check, self.undo):
+        for check in (self.live_payments, self.two_tables, self.later_status, self.counts_of_the_check, self.undo):
             with self.subTest(check.__name__):
                 check()
 
@@ -83,8 +113,19 @@ class Overlaps(ImportTest):
         payouts = self.write("payouts.csv", "1,2025-04-02,seller,90.50,EUR")
         self.assertRegex(self.said("import", payouts), "(?s)--reference-prefix.*exit 1")
         self.assertIn("exit 1", self.said("import", self.write("part.csv", "1,2025-03-02,ada,2.50,EUR")))
+        declined = self.write("declined.csv", "1,2025-04-02,eve,9.50,EUR,failed", header=HEADER + ",status")
+        self.assertRegex(self.said("import", declined), "(?s)--reference-prefix.*exit 1")
         self.shop.redoubt("import", payouts, "--reference-prefix=payouts:")
         self.assertEqual(self.shop.ask("GET", "/transactions/payouts:1")["user_id"], "seller")
+
+    def later_status(self):
+        def export(status):
+            return self.write("day.csv", f"s1,2025-03-02,dora,7.50,EUR,{status}", header=HEADER + ",status")
+
+        self.shop.redoubt("import", export("processing"))
+        self.assertEqual(self.shop.redoubt("import", export("failed"))["outcomes"], 1)
+        self.assertEqual(self.shop.ask("GET", "/transactions/s1")["outcome"], "declined")
+        self.assertIn("with another outcome", self.said("import", export("completed")))
 
     def counts_of_the_check(self):
         file = self.write("new.csv", "n1,2025-03-03,eve,5.50,EUR", "n2,2025-03-03,bob,6.50,EUR")

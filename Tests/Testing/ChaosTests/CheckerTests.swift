@@ -223,7 +223,8 @@ struct CheckerTests {
                     let at = second * 1_000_000
                     let isDown = second < downUntil
                     history.calls.append(
-                        HistoryFixture.call(900, .pay, isDown ? .refused : .unknown, ["txn_x"], at: at, status: isDown ? nil : 504))
+                        HistoryFixture.call(
+                            900, .pay, isDown ? .refused : .unknown, ["txn_x"], at: at, status: isDown ? nil : 504))
                     history.views += (1...3).map { (node: Int) in
                         HistoryFixture.record([
                             "node": node, "at": at, "ready": true, "isProtected": node != warningNode,

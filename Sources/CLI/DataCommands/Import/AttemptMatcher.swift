@@ -19,11 +19,18 @@ struct PlannedRow {
     var holders: [String: ImportMatches.Known] = [:]
     /// The `match` has another amount, as when less was captured than was authorised.
     var hasOtherAmount = false
-    /// It went through, and its reference is that of a payment which is no other part or attempt of its order.
+    /// Its reference is that of a payment which is no other part or attempt of its order.
     var collides = false
 
     /// The cluster has it, or has its reference.
     var isStored: Bool { match != nil || taken.contains(payment.reference) }
+
+    /// A refund or a failed attempt may have the reference of its order, but not that of another customer's.
+    var hasStrangersReference: Bool {
+        let attempt = payment.attempt
+        guard let customer = holders[payment.reference]?.userID else { return false }
+        return !attempt.isFromProvider && !attempt.customer.isEmpty && attempt.customer != customer
+    }
 
     /// An id of the row that no stored payment has. An earlier import of the row can only have left out the second.
     var freeID: String? {
@@ -37,8 +44,7 @@ struct PlannedRow {
         let attempt = payment.attempt
         let outcome = match.outcome ?? attempt.outcome
         let second = match.hasProviderReference == false ? freeID : nil
-        let lacksOutcome = match.outcome == nil && match.references != nil
-        guard !outcome.isEmpty, lacksOutcome || second != nil else { return nil }
+        guard !outcome.isEmpty, match.outcome == nil || second != nil else { return nil }
         var json = JSONWriter()
         json.object { json in
             json.field("transaction_id", match.transactionID)
@@ -82,8 +88,12 @@ struct AttemptMatcher {
             }
             rows[index].match = candidate
         }
-        for index in rows.indices where rows[index].isNew && rows[index].match == nil && rows[index].payment.isPaid {
-            compareHolders(of: &rows[index])
+        for index in rows.indices where rows[index].isNew && rows[index].match == nil {
+            if rows[index].payment.isPaid {
+                compareHolders(of: &rows[index])
+            } else {
+                rows[index].collides = rows[index].hasStrangersReference
+            }
         }
         var matches: [TransactionID: ImportMatches.Known] = [:]
         for row in rows where row.isNew { matches[row.payment.id] = row.match }
@@ -148,8 +158,8 @@ struct AttemptMatcher {
                 let payment = rows[index].payment
                 let id = TransactionID(found.transactionID)
                 if name == payment.attempt.own || id == payment.id || payment.earlierIDs.contains(where: { $0 == id }) {
-                    // Only one of the row's lines may bring details.
-                    if rows[index].match?.occurredAt == nil { rows[index].match = found }
+                    // Only one of the row's lines may bring all details.
+                    if rows[index].match?.hasProviderReference == nil { rows[index].match = found }
                 } else {
                     rows[index].candidate = found
                 }

@@ -36,7 +36,7 @@ final class ImportPlan {
     /// See `ReferenceScout`.
     private var areScoutedFree = false
 
-    /// Lines for `POST /outcomes`: what rows know and their live payments lack.
+    /// Lines for `POST /outcomes`: what rows know and their stored payments lack.
     let outcomes = DiskSort()
     /// Lines for `POST /import` that name the payments of rows which the cluster has. Another import may have stored them.
     let stored = DiskSort()
@@ -190,6 +190,14 @@ final class ImportPlan {
         }
         guard isSameFile || !payment.isPaid || !first.isPaid else {
             try refuse(payment, "another file has the reference '\(name)' for another payment" + Self.twoTables)
+            return nil
+        }
+        guard !(payment.isPaid && payment.resembles(first) && payment.attempt.own == first.attempt.own) else {
+            try refuse(
+                payment,
+                "an earlier row has '\(name)' with this customer and amount. If the rows are steps of one payment, leave "
+                    + "out the later ones, as with --value outcome:settled=skip. If they are two payments, give --column "
+                    + "fields.order=NAME")
             return nil
         }
         warnings.add("another row has the reference '\(name)', so this one is imported without it", at: place(payment))

@@ -13,7 +13,7 @@ struct ImportResult: CommandResult {
     var labelsNotKnown = 0
     /// The labels of the input that say fraud, imported before or not.
     var frauds = 0
-    /// Live payments that got an outcome or a second id from their rows, and those for which the cluster refused that.
+    /// Stored payments that got an outcome or a second id from their rows, and those for which the cluster refused that.
     var outcomes = 0
     var refusedOutcomes = 0
     /// Rows that were skipped.

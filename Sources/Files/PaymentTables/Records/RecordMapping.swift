@@ -1,3 +1,4 @@
+public import Detection
 public import Tables
 
 /// A mapping file as it applies to single records.
@@ -101,6 +102,17 @@ public struct RecordMapping: Sendable, Equatable {
 
     /// The keys that have the provider's id.
     public var providerKeys: [String] { options.mapping.columns[.providerReference] ?? [] }
+
+    /// Whether these amounts, as they were read, look like cents although the mapping says nothing about their unit.
+    public func leavesUnitOpen(of amounts: [(minorUnits: Int64, currency: CurrencyTag, exponent: UInt8)]) -> Bool {
+        var summary = AmountSummary()
+        for amount in amounts {
+            summary.add(
+                PaymentRow.Money(minorUnits: amount.minorUnits, currency: amount.currency, exponent: amount.exponent))
+        }
+        return yaml != nil && options.mapping.hasMinorUnits == nil && summary.doubt != nil
+            && summary.areLikelyMinorUnits
+    }
 
     public static func == (left: Self, right: Self) -> Bool { left.yaml == right.yaml && left.content == right.content }
 

@@ -177,6 +177,10 @@ final class SourceReader: @unchecked Sendable {
         {
             return cells.set(column, text: String(text), as: .text)
         }
+        if keys[column] == "$key", value.bytes.first == 0 {
+            throw RecordFault(
+                .invalidFields, "$key is binary, as a LongSerializer writes it; map a key of the value instead")
+        }
         let type: CellType
         switch value.kind {
         case .null: return

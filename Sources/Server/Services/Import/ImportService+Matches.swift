@@ -34,7 +34,10 @@ public struct ImportCandidate: Sendable, Equatable {
 }
 
 extension ImportService {
-    /// Takes one query, and another one if some rows are found only by their references, or bring a new one.
+    /// How a row has found its stored payment.
+    private enum Way { case id, idWithFreeReference, reference }
+
+    /// Takes one query, and another one if some rows are found.
     public func matches(of rows: [ImportCandidate]) async throws(BackendError) -> ImportMatches {
         let references: [IdempotencyKey?] = rows.map { row in
             row.reference.map { IdempotencyKey(reference: $0, blindIndex) }
@@ -45,16 +48,12 @@ extension ImportService {
             try await $0.lookUp(ids: ids, keys: [], atLeast: $1, deadline: $2)
         }
         var matches = ImportMatches()
-        var named: [(row: ImportCandidate, id: TransactionID, isFree: Bool)] = []
+        var named: [(row: ImportCandidate, id: TransactionID, way: Way)] = []
         for (row, reference) in zip(rows, references) {
             if let id = row.ids.first(where: { stored.ids[$0] != nil }) {
-                if let reference, holders[reference] == nil {
-                    named.append((row, id, true))
-                } else {
-                    matches.known.append(ImportMatches.Known(line: row.line, transactionID: id.description))
-                }
+                named.append((row, id, reference.map { holders[$0] == nil } == true ? .idWithFreeReference : .id))
             } else if let reference, let key = holders[reference] {
-                named.append((row, key.first, false))
+                named.append((row, key.first, .reference))
             }
         }
         guard !named.isEmpty else { return matches }
@@ -63,20 +62,19 @@ extension ImportService {
             try await $0.payments(wanted, atLeast: $1, deadline: $2)
         }
         var holdersOfTaken: [ImportMatches.Known] = []
-        for (row, id, isFree) in named {
+        for (row, id, way) in named {
             // It may have been erased between the queries.
             guard let payment = try content(of: id, in: found) else { continue }
             var known = ImportMatches.Known(line: row.line, transactionID: id.description)
             known.occurredAt = RFC3339.text(payment.occurredAtMicroseconds)
             known.outcome = payment.outcome
-            known.hasProviderReference = payment.providerReference != nil
-            if isFree {
-                known.isReferenceFree = true
-            } else {
+            if way != .id { known.hasProviderReference = payment.providerReference != nil }
+            if way == .idWithFreeReference { known.isReferenceFree = true }
+            if way == .reference {
                 known.references = payment.references
                 known.userID = payment.userID.isEmpty ? nil : payment.userID
             }
-            if isFree || row.resembles(payment) && row.amount == payment.amount {
+            if way != .reference || row.resembles(payment) && row.amount == payment.amount {
                 matches.known.append(known)
             } else {
                 known.differsOnlyInAmount = row.resembles(payment)
