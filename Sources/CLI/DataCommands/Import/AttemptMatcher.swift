@@ -19,7 +19,7 @@ struct PlannedRow {
     var holders: [String: ImportMatches.Known] = [:]
     /// The `match` has another amount, as when less was captured than was authorised.
     var hasOtherAmount = false
-    /// Its reference is that of a payment which is no other part or attempt of its order.
+    /// The row has the reference of a payment which is no other part or attempt of its order.
     var collides = false
 
     /// The cluster has it, or has its reference.
