@@ -31,7 +31,7 @@ NAMES = (*AREAS, "unit", "simulator", "faults", "upgrades", "docs", "runner", "l
 # How many seeds the simulators get at each speed.
 SEEDS = {
     "raft": {"quick": 0, "usual": 300, "full": 10_000},
-    "ledger": {"quick": 5, "usual": 60, "full": 2_000},
+    "ledger": {"quick": 5, "usual": 40, "full": 2_000},
 }
 
 

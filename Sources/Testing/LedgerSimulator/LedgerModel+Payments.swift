@@ -10,6 +10,8 @@ struct Stored {
     var letters: [(StreamPartition?, Int64)] = []
     /// The payments about which the entry has outcomes or labels.
     var reported: Set<TransactionID> = []
+    /// The payments that come after a new fraud of their customer in the same entry.
+    var afterFraud: Set<TransactionID> = []
 
     let timeMicroseconds: Int64
 
@@ -25,6 +27,10 @@ struct Stored {
 
         case .import(_, let batch): records = batch.records[...]
         default: break
+        }
+        for report in reports {
+            guard let label = report.label, label.verdict == .fraud, label.previous != .fraud else { continue }
+            afterFraud.formUnion(records.dropFirst(report.after).filter { $0.userKey == label.userKey }.map(\.id))
         }
     }
 
@@ -65,6 +71,8 @@ extension LedgerModel {
             count(Counted.blocked)
             try require(row.decision, is: .block, "blocks: the decision about a blocked customer, payee or network")
         }
+        // The model follows a stream's labels only after its payments.
+        if stored.afterFraud.contains(row.id) { settings.endAllowances(of: [row.userKey]) }
         if event?.kind == .payment, settings.allows(row.userKey) {
             if row.ruling.has(.allowed) { count(Counted.allowed) }
             try require(!row.reasons.contains(#""code":"large""#.utf8), "allowances: a lifted rule counts")

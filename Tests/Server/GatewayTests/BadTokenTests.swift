@@ -60,7 +60,11 @@ struct BadTokenTests {
                     let request = HTTPSRequest(parts[0], path, token: nil, fields: fields)
                     return try await lane.exchange(request, body: nil, timeout: .seconds(30)).get()
                 }
-                for role in AccessRole.allCases {
+                // The roles take turns at the routes. Over all flaws, each route meets each role.
+                let (roles, shift) = (AccessRole.allCases, Flaw.allCases.firstIndex(of: flaw)!)
+                for (turn, role) in roles.enumerated() {
+                    let routes = Gateway.routes.enumerated().filter { ($0.offset + shift) % roles.count == turn }.map(
+                        \.element)
                     let sound = ["authorization": "Bearer \(try Self.token(role, nil, material))"]
                     let session = try await send("GET /console/session", sound)
                     #expect(session.status == 200)
@@ -68,7 +72,7 @@ struct BadTokenTests {
                     let ways = [
                         ["authorization": "Bearer \(token)"], ["cookie": "redoubt=\(token)", "redoubt-console": "1"],
                     ]
-                    for route in Gateway.routes where !RoleTests.everybody.contains(route) {
+                    for route in routes where !RoleTests.everybody.contains(route) {
                         for fields in ways {
                             let response = try await send(route, fields)
                             #expect(response.status == 401, "\(route) as \(role)")

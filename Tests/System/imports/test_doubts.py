@@ -139,6 +139,7 @@ class Overlaps(ImportTest):
         self.assertIn("0 payments and other events, 0 labels", self.said("import", file, "--labels", labels, "--check"))
 
     def undo(self):
+        claims = self.shop.query("SELECT count(*) FROM import_claims")
         header = HEADER + ",label,labelled_at"
         rows = [f"u{day},2025-02-{day},c{day},20.50,EUR,fraud,2025-06-01" for day in (10, 11, 12)]
         self.shop.redoubt("import", self.write("a.csv", *rows[:2], header=header), "--name=first")
@@ -154,4 +155,4 @@ class Overlaps(ImportTest):
         self.assertEqual(self.shop.request("GET", "/imports/first")[0], 404)
         self.shop.redoubt("imports", "undo", "second", "--yes")
         self.assertEqual(stored(), [])
-        self.assertEqual(self.shop.query("SELECT count(*) FROM import_claims").strip(), b"0")
+        self.assertEqual(self.shop.query("SELECT count(*) FROM import_claims"), claims)

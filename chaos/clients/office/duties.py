@@ -77,7 +77,8 @@ def _import_past(clerk: Clerk, customer: Customer, chance: random.Random) -> Non
     # Retention keeps the youngest one, so any node must know it now.
     question = {"transaction_ids": [line["transaction_id"]], "occurred_at": line["occurred_at"]}
     known = clerk.ask("POST /import/matches", body=[question]).body["known"]
-    assert known == [{"line": 1, "transaction_id": line["transaction_id"]}], f"an import would count twice: {known}"
+    found = [(one["line"], one["transaction_id"]) for one in known]
+    assert found == [(1, line["transaction_id"])], f"an import would count twice: {known}"
     # A second import claims it, so that digests, snapshots and backups have such rows too.
     _import(clerk, [{"stored": line["transaction_id"]}], "name=office-overlap")
 
