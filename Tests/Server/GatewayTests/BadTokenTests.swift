@@ -80,6 +80,8 @@ struct BadTokenTests {
                         }
                     }
                 }
+                // The gateway's end would wait five seconds for a kept connection.
+                _ = try await send("GET /console/session", ["connection": "close"])
             }
             #expect(gateway.backend.calls.isEmpty)
             #expect(gateway.backend.submissions.isEmpty)
