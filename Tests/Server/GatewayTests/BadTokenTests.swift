@@ -61,7 +61,8 @@ struct BadTokenTests {
                     return try await lane.exchange(request, body: nil, timeout: .seconds(30)).get()
                 }
                 // The roles take turns at the routes. Over all flaws, each route meets each role.
-                let (roles, shift) = (AccessRole.allCases, Flaw.allCases.firstIndex(of: flaw)!)
+                let roles = AccessRole.allCases
+                let shift = Flaw.allCases.firstIndex(of: flaw)!
                 for (turn, role) in roles.enumerated() {
                     let routes = Gateway.routes.enumerated().filter { ($0.offset + shift) % roles.count == turn }.map(
                         \.element)

@@ -27,7 +27,7 @@ struct ImportBatch: Sendable {
     }
 
     /// The body without the second ids that other payments have. Nil if there are none, or if a payment has taken a row's
-    /// reference since the plan was made: only a new plan can tell whether the two are the same.
+    /// reference since the plan was made. Only a new plan can tell whether the two are the same.
     func withoutTakenReferences(ask: ([UInt8]) async throws -> ImportMatches) async throws -> [UInt8]? {
         var lines = body.split(separator: UInt8(ascii: "\n"))
         var questions: [UInt8] = []

@@ -65,11 +65,12 @@ final class StoringWatch: NodePart {
     private var leads: Bool { replica.overview.status.role == .leader }
 
     private var lastingObstacle: String? {
+        guard leads else { return nil }
         // There is nothing to tolerate yet: no payment has been stored in this term.
-        if leads, coordinator.sequencer.notices.term == nil {
+        if coordinator.sequencer.notices.term == nil {
             return "node \(node.number) leads, but has yet to commit and apply the earlier entries"
         }
-        guard leads, let obstacle = own.withLock({ $0 }), obstacle.index == coordinator.stateIndex,
+        guard let obstacle = own.withLock({ $0 }), obstacle.index == coordinator.stateIndex,
             .now - obstacle.since >= Self.tolerated
         else { return nil }
         return "node \(node.number) leads, but can store no payment: \(obstacle.reason)"
